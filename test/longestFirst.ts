@@ -5,8 +5,8 @@
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
+import type { Reporter } from "vitest/node"
 import { BaseSequencer, type TestModule, type TestSpecification } from "vitest/node"
-import type { Reporter } from "vitest/reporters"
 
 const folder = fileURLToPath(new URL(".", import.meta.url))
 const file = path.join(folder, "durations.json")

@@ -2,12 +2,12 @@
 import path from "node:path"
 import process from "node:process"
 import type { TestModule } from "vitest/node"
-import type { Reporter } from "vitest/reporters"
+import type { Reporter } from "vitest/node"
 
 /** The limits on two quiet cores, in seconds. */
 const limits = { quickFile: 15, slowerFile: 60, quickTier: 120 }
 
-const isQuick = ({ project }: TestModule): boolean => project.name === "quick" || project.name === "smoke"
+const isQuick = ({ project }: TestModule): boolean => project.name === "quick"
 
 export default class OutgrownReporter implements Reporter {
   onTestRunEnd(modules: ReadonlyArray<TestModule>): void {

@@ -4,7 +4,7 @@ import * as path from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { examplesForEffect3 } from "../scripts/package/effect3.mjs"
 import { sourceOf } from "../scripts/package/manifest.mjs"
-import { repository } from "./edition/repository.js"
+import { repository } from "./repository.js"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
 const src = path.join(root, "src", path.sep)

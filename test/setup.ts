@@ -1,6 +1,6 @@
 /** Runs before each test file. */
 import { addEqualityTesters, afterEach } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { fileURLToPath } from "node:url"
 import { scaled } from "./scale.js"
 

@@ -3,15 +3,15 @@
  * runs.
  */
 import * as Effect from "effect/Effect"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 
 /** One turn of the event loop, for deliveries by microtask. */
-export const turn: Effect.Effect<void> = Effect.async((resume) => {
+export const turn: Effect.Effect<void> = Effect.callback((resume) => {
   setImmediate(() => resume(Effect.void))
 })
 
 /** Lets everything that is ready run to its end: some turns of the event loop, no time. */
-export const settle: Effect.Effect<void> = Effect.async((resume) => {
+export const settle: Effect.Effect<void> = Effect.callback((resume) => {
   const next = (left: number) => left === 0 ? resume(Effect.void) : void setImmediate(next, left - 1)
   next("forkChild" in Effect ? 48 : 8) // under the TestClock of Effect 4 each task takes a turn
 })
@@ -25,8 +25,8 @@ const quick = TestClock.testClockWith((clock) =>
 )
 
 /** Moves the time. */
-export const adjust: typeof TestClock.adjust = (duration) => Effect.zipRight(quick, TestClock.adjust(duration))
+export const adjust: typeof TestClock.adjust = (duration) => Effect.andThen(quick, TestClock.adjust(duration))
 
 /** Runs an effect while virtual time advances in steps of `step` milliseconds. */
 export const going = <A, E, R>(effect: Effect.Effect<A, E, R>, step = 10): Effect.Effect<A, E, R> =>
-  Effect.zipRight(quick, Effect.raceFirst(effect, Effect.forever(TestClock.adjust(step))))
+  Effect.andThen(quick, Effect.raceFirst(effect, Effect.forever(TestClock.adjust(step))))

@@ -60,8 +60,8 @@ export const StreamRequest = <
   F = never,
   FI = never
 >(tag: Tag, options: {
-  readonly success: Schema.Schema<A, I, unknown>
-  readonly failure?: Schema.Schema<F, FI, unknown>
+  readonly success: Schema.Codec<A, I, unknown, unknown>
+  readonly failure?: Schema.Codec<F, FI, unknown, unknown>
   readonly payload?: Fields
 }): MessageClass<Tag, Fields, Streamed<A, F>> =>
   // the answer exists in the type only; no instance carries it

@@ -9,14 +9,15 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Metric from "effect/Metric"
 import * as Schedule from "effect/Schedule"
-import * as Metrics from "../edition/Metrics.js"
-import * as Durations from "../edition/time/Durations.js"
+import * as Metrics from "../fibers/Metrics.js"
+import * as Microtask from "../fibers/Microtask.js"
+import * as Durations from "../time/Durations.js"
 import { ActorSystem, type Stats } from "./ActorSystem.js"
 
 const alive = Metric.gauge("synod_actors", { description: "Actors that are running." })
@@ -49,8 +50,8 @@ const counters = {
  * @since 0.1.0
  * @category layers
  */
-export const layer = (interval: Duration.DurationInput = "10 seconds"): Layer.Layer<never, never, ActorSystem> =>
-  Layer.scopedDiscard(Effect.gen(function*() {
+export const layer = (interval: Duration.Input = "10 seconds"): Layer.Layer<never, never, ActorSystem> =>
+  Layer.effectDiscard(Effect.gen(function*() {
     const { node, stats } = yield* ActorSystem
     const { update } = Metrics.recorder({ node })
     let before: Pick<Stats, keyof typeof counters> = { spawned: 0, crashes: 0, deadLetters: 0 }
@@ -63,7 +64,7 @@ export const layer = (interval: Duration.DurationInput = "10 seconds"): Layer.La
       before = now
     })
     yield* report
-    yield* Effect.forkScoped(Durations.patiently(Effect.schedule(report, Schedule.spaced(interval))))
+    yield* Microtask.forkScoped(Durations.patiently(Effect.schedule(report, Schedule.spaced(interval))))
   }))
 
 /**
@@ -81,5 +82,5 @@ export const layer = (interval: Duration.DurationInput = "10 seconds"): Layer.La
  * @category layers
  */
 export const layerConfig = (
-  interval: Config.Config<Duration.DurationInput>
-): Layer.Layer<never, ConfigError, ActorSystem> => Layer.unwrapEffect(Effect.map(interval, layer))
+  interval: Config.Config<Duration.Input>
+): Layer.Layer<never, ConfigError, ActorSystem> => Layer.unwrap(Effect.map(interval, layer))

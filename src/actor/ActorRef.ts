@@ -4,13 +4,14 @@
  *
  * @since 0.1.0
  */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
 import type * as Schema from "effect/Schema"
 import type * as Sink from "effect/Sink"
 import * as Stream from "effect/Stream"
-import { fromText } from "../edition/Schemas.js"
+import { clampedMillis } from "../fibers/clamping.js"
+import { fromText } from "../network/codec/tree/Schemas.js"
 import type { ActorTerminated, AskTimeout, MailboxFull } from "./ActorError.js"
 import { ActorSystem } from "./ActorSystem.js"
 import type { Cell } from "./internal/Cell.js"
@@ -114,7 +115,7 @@ const tellOf = (message: Tagged) => (ref: ActorRef<Tagged>) => telling(cellOf(re
 export const defaultTimeoutMillis = 5_000
 
 const timeoutOf = (options: AskOptions | undefined): number =>
-  options?.timeout === undefined ? defaultTimeoutMillis : Duration.toMillis(options.timeout)
+  options?.timeout === undefined ? defaultTimeoutMillis : clampedMillis(options.timeout)
 
 type Askable<Q extends Tagged> = Q extends AnyRequest ? Q
   : Q extends Streamed<unknown, unknown> ? `${Q["_tag"]} is answered with a stream: use ActorRef.stream`
@@ -187,7 +188,7 @@ export const ask: {
  * @category models
  */
 export interface AskOptions {
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
 }
 
 /**
@@ -218,12 +219,12 @@ export const stream: {
     options?: AskOptions
   ): (
     ref: ActorRef<Q>
-  ) => Stream.Stream<Stream.Stream.Success<Success<Q>>, Failure<Q> | ActorTerminated | AskTimeout | MailboxFull>
+  ) => Stream.Stream<Stream.Success<Success<Q>>, Failure<Q> | ActorTerminated | AskTimeout | MailboxFull>
   <Q extends Streamed<unknown, unknown>>(
     ref: ActorRef<Q>,
     request: Q,
     options?: AskOptions
-  ): Stream.Stream<Stream.Stream.Success<Success<Q>>, Failure<Q> | ActorTerminated | AskTimeout | MailboxFull>
+  ): Stream.Stream<Stream.Success<Success<Q>>, Failure<Q> | ActorTerminated | AskTimeout | MailboxFull>
 } = dual(
   isDataFirst,
   (ref: ActorRef<never>, request: Tagged, options?: AskOptions) =>
@@ -287,6 +288,6 @@ const RefFromString = fromText(RefFromSelf, "the address of an actor", (text) =>
  */
 export const schema = <M, E = never, R = never>(
   _behavior?: Behavior<M, E, R> | (() => Behavior<M, E, R>)
-): Schema.Schema<ActorRef<M>, string, ActorSystem> =>
+): Schema.Codec<ActorRef<M>, string, ActorSystem, ActorSystem> =>
   // the behaviour only provides the type; the receiving node checks each message on arrival
-  RefFromString as unknown as Schema.Schema<ActorRef<M>, string, ActorSystem>
+  RefFromString as unknown as Schema.Codec<ActorRef<M>, string, ActorSystem, ActorSystem>

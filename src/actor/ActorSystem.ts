@@ -5,7 +5,7 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -134,7 +134,7 @@ export const spawnGroup = <const Children extends ReadonlyArray<ChildSpec<string
  */
 export const stop = (
   ref: ActorRef<never>,
-  options?: { readonly within?: Duration.DurationInput | undefined }
+  options?: { readonly within?: Duration.Input | undefined }
 ): Effect.Effect<void, never, ActorSystem> => Effect.flatMap(ActorSystem, (system) => system.stop(ref, options))
 
 /**
@@ -181,7 +181,7 @@ export type { LocalOptions } from "./internal/localSystem.js"
  * @category layers
  */
 export const layerLocal = (options: LocalOptions = {}): Layer.Layer<ActorSystem> =>
-  Layer.scoped(ActorSystem, makeLocal(options))
+  Layer.effect(ActorSystem, makeLocal(options))
 
 /**
  * `layerLocal` with options from Effect's `Config`. An invalid option is a `ConfigError`.
@@ -198,7 +198,7 @@ export const layerLocal = (options: LocalOptions = {}): Layer.Layer<ActorSystem>
  * @category layers
  */
 export const layerLocalConfig = (
-  options: Config.Config.Wrap<LocalOptions>
+  options: Config.Wrap<LocalOptions>
 ): Layer.Layer<ActorSystem, ConfigError> => configured(options, layerLocal)
 
 /**
@@ -217,9 +217,9 @@ export interface NetworkOptions extends LocalOptions {
    * The interval between two heartbeats. Nodes exchange them if their actors communicate. A node is suspected after two
    * missing heartbeats; each false suspicion raises this limit. Defaults to 1 second.
    */
-  readonly heartbeat?: Duration.DurationInput | undefined
+  readonly heartbeat?: Duration.Input | undefined
   /** How long a node must be suspected before it counts as lost. Defaults to 5 seconds. */
-  readonly lostAfter?: Duration.DurationInput | undefined
+  readonly lostAfter?: Duration.Input | undefined
 }
 
 /**
@@ -250,7 +250,7 @@ export interface NetworkOptions extends LocalOptions {
  */
 export const layer = (options: NetworkOptions): Layer.Layer<ActorSystem, NetworkJoinError, Network> => {
   const node = NodeId.make(options.node)
-  return Layer.scoped(
+  return Layer.effect(
     ActorSystem,
     Effect.gen(function*() {
       // joined before the first actor starts, so that it is left after the last has ended and other nodes learn of the
@@ -282,5 +282,5 @@ export const layer = (options: NetworkOptions): Layer.Layer<ActorSystem, Network
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<NetworkOptions>
+  options: Config.Wrap<NetworkOptions>
 ): Layer.Layer<ActorSystem, ConfigError | NetworkJoinError, Network> => configured(options, layer)

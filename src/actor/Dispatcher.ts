@@ -73,6 +73,6 @@ export const eventLoop: Turns = {
  * @since 0.1.0
  * @category tags
  */
-export class Dispatcher extends Context.Reference<Dispatcher>()("synod/Dispatcher", {
+export const Dispatcher = Context.Reference("synod/Dispatcher", {
   defaultValue: () => eventLoop
-}) {}
+})

@@ -49,13 +49,13 @@ export interface PoolOptions<S> {
   /** The maximum number of restarts of all routees together within one period. Defaults to 3. */
   readonly intensity?: number | undefined
   /** Defaults to 5 seconds. */
-  readonly period?: Duration.DurationInput | undefined
+  readonly period?: Duration.Input | undefined
   /** The delays before restarts. By default there is no delay. */
   readonly backoff?: Supervision.Backoff | undefined
   /** Whether a stop lets each routee handle its mailbox first, as in `SpawnOptions`. By default it does. */
   readonly drain?: ActorSystem.SpawnOptions["drain"]
   /** How long a stop waits for the handlers of the routees. Defaults to 5 seconds. */
-  readonly shutdown?: Duration.DurationInput | undefined
+  readonly shutdown?: Duration.Input | undefined
 }
 
 /**

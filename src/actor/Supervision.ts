@@ -4,7 +4,8 @@
  * @since 0.1.0
  */
 import type * as Cause from "effect/Cause"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
+import { clampedMillis } from "../fibers/clamping.js"
 import { alwaysRestart, alwaysStop } from "./internal/directives.js"
 import type { AutoShutdown, Backoff, ChildSpec, Directive, Group, Strategy, Supervision } from "./internal/types.js"
 
@@ -21,7 +22,7 @@ export interface RestartOptions {
   /** The maximum number of restarts within one period. Defaults to 3. */
   readonly intensity?: number | undefined
   /** Defaults to 5 seconds. */
-  readonly period?: Duration.DurationInput | undefined
+  readonly period?: Duration.Input | undefined
   /** The delays before restarts. By default there is no delay. */
   readonly backoff?: Backoff | undefined
 }
@@ -139,9 +140,9 @@ export const group = <const Children extends ReadonlyArray<ChildSpec<string, nev
     /** Defaults to `any`. A group without a significant child runs until it is stopped. */
     readonly autoShutdown?: AutoShutdown | undefined
     /** How long a stop waits for the handlers of all children together. Defaults to 5 seconds. */
-    readonly shutdown?: Duration.DurationInput | undefined
+    readonly shutdown?: Duration.Input | undefined
     readonly intensity?: number | undefined
-    readonly period?: Duration.DurationInput | undefined
+    readonly period?: Duration.Input | undefined
     readonly backoff?: Backoff | undefined
   }
 ): Group<Children> => {
@@ -157,7 +158,7 @@ export const group = <const Children extends ReadonlyArray<ChildSpec<string, nev
 
 function limits(options: Pick<RestartOptions, "backoff" | "intensity" | "period">) {
   const intensity = options.intensity ?? 3
-  const periodMillis = Duration.toMillis(options.period ?? "5 seconds")
+  const periodMillis = clampedMillis(options.period ?? "5 seconds")
   if (!(intensity >= 0)) throw new RangeError(`intensity must not be negative, got ${intensity}`)
   if (!(periodMillis > 0)) throw new RangeError(`the period must be longer than 0 ms, got ${periodMillis}`)
   return { intensity, periodMillis, backoff: options.backoff }

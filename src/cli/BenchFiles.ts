@@ -1,7 +1,7 @@
 /** `synod bench FILE` for a file that exports a `Benchmark`. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { reasonOf } from "../cluster/input/systemErrors.js"
@@ -32,7 +32,7 @@ const millis = (name: string, least: number) =>
     Options.parse((text) => {
       const value = millisIn(text) ?? -1
       return value >= least && value <= 86_400_000
-        ? Either.right(value)
+        ? Result.succeed(value)
         : Options.refuse(`--${name} takes ${least}ms to 24h with a unit, such as 10s; got ${JSON.stringify(text)}`)
     })
   )

@@ -1,14 +1,16 @@
 /** `synod check-history FILE...` judges recorded histories. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import process from "node:process"
 import { getHeapStatistics } from "node:v8"
 import { isStandardInput, nameOf, readText } from "../cluster/input/files.js"
 import { printedOptions } from "../cluster/input/printedCommand.js"
-import * as Durations from "../edition/time/Durations.js"
+import * as Microtask from "../fibers/Microtask.js"
 import { checkFile, consistencies, type FileResult, models, parseValue } from "../lab/consistency/CheckFile.js"
 import { formats, ImportError } from "../lab/consistency/Import.js"
+import * as OldEffect from "../old/Effect.js"
+import * as Durations from "../time/Durations.js"
 import { BadInput, CheckFailed, Undecided } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
@@ -43,7 +45,7 @@ const options = {
       const value = parseValue(text)
       return value === undefined
         ? Options.refuse(`--initial: ${JSON.stringify(text)} has digits that a double would lose`)
-        : Either.right(value)
+        : Result.succeed(value)
     }),
     Options.optional,
     Options.withDescription(
@@ -80,7 +82,7 @@ export const checkHistory = Command.make("check-history", summary, options, (giv
     const counts = { inconsistent: 0, undecided: 0 }
     for (const file of given.files) {
       const budget = yield* Durations.makeStopwatch
-      const text = yield* Effect.timeoutTo(Effect.disconnect(readText(file)), {
+      const text = yield* OldEffect.timeoutTo(Microtask.disconnect(readText(file)), {
         duration: given.budget,
         onSuccess: (read) => read,
         onTimeout: () => undefined

@@ -3,9 +3,8 @@
  * and a verdict on what the clients saw.
  */
 import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
+import * as References from "effect/References"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import { join } from "node:path"
@@ -13,10 +12,10 @@ import { defaultMaxValueBytes } from "../cluster/contract/terms.js"
 import { printedCommand } from "../cluster/input/printedCommand.js"
 import { generateSecret } from "../cluster/input/userFiles.js"
 import * as NodeId from "../core/NodeId.js"
-import * as Durations from "../edition/time/Durations.js"
 import { checkFile } from "../lab/consistency/CheckFile.js"
 import { ImportError, toSynod } from "../lab/consistency/Import.js"
 import { makeFaulty } from "../server/member.js"
+import * as Durations from "../time/Durations.js"
 import { CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
@@ -59,7 +58,7 @@ export const demo = Command.make(
     Effect.raceFirst(
       // the output already says what the log would warn about
       Effect.scoped(run(given.seed, Option.getOrUndefined(given.history), given.json)).pipe(
-        Logger.withMinimumLogLevel(LogLevel.Error)
+        Effect.provideService(References.MinimumLogLevel, "Error")
       ),
       Effect.flatMap(
         stopSignal,

@@ -1,7 +1,8 @@
 /** `synod demo shop` serves examples/shop on three processes. With `--json` it kills one, and audits the sales. */
 import * as Effect from "effect/Effect"
 import { reasonOf } from "../cluster/input/systemErrors.js"
-import * as Durations from "../edition/time/Durations.js"
+import * as Microtask from "../fibers/Microtask.js"
+import * as Durations from "../time/Durations.js"
 import { CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
@@ -39,7 +40,7 @@ const serve = (customers: number) =>
     // the visitor may have killed all processes
     const customer = (n: number) =>
       Effect.ignore(attempt("a customer", (signal) => visit({ ...shop, signal }, n, false)))
-    yield* Effect.forkScoped(Effect.forEach(numbers(customers), customer, { concurrency: 8, discard: true }))
+    yield* Microtask.forkScoped(Effect.forEach(numbers(customers), customer, { concurrency: 8, discard: true }))
     yield* shop.supervise
   })
 
@@ -62,7 +63,7 @@ const sell = (customers: number) =>
     const elapsed = yield* Durations.makeStopwatch
     // the last webhooks and refunds may still be on their way
     const report = yield* Effect.repeat(
-      Effect.zipRight(Durations.sleep(2_000), attempt("the audit", (signal) => audit({ ...shop, signal }, visits))),
+      Effect.andThen(Durations.sleep(2_000), attempt("the audit", (signal) => audit({ ...shop, signal }, visits))),
       { until: ({ problems }) => problems.length === 0 || elapsed() > auditMillis }
     )
     stage.bar.done()

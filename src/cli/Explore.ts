@@ -1,11 +1,11 @@
 /** `synod explore MODEL` serves the state space of a model on loopback, with a page for each state. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Durations from "../edition/time/Durations.js"
 import type { Explorer } from "../lab/explorer/Explorer.js"
 import { ofActions, ofSystem } from "../lab/explorer/Explorer.js"
 import type { Entry, Reader, Request } from "../lab/model/Entry.js"
 import * as Entries from "../lab/model/Entry.js"
+import * as Durations from "../time/Durations.js"
 import { BadInput } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"

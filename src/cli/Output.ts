@@ -2,7 +2,8 @@
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import process from "node:process"
-import { asLogfmt } from "../edition/Logfmt.js"
+import * as Microtask from "../fibers/Microtask.js"
+import { asLogfmt } from "./internal/output/logfmt.js"
 
 /**
  * Prints one JSON object as a line of standard output.
@@ -39,7 +40,7 @@ export const reserveStandardOutput = (): void => {
  */
 export const printAll = (texts: Iterable<string>): Effect.Effect<void> =>
   Effect.forEach(texts, (text) =>
-    Effect.async<void>((resume) => {
+    Microtask.callback<void>((resume) => {
       if (process.stdout.write(text)) resume(Effect.void)
       else process.stdout.once("drain", () => resume(Effect.void))
     }), { discard: true })

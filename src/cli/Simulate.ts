@@ -1,11 +1,13 @@
 /** `synod simulate PROTOCOL` runs a protocol in the simulator. */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
 import { millisIn } from "../core/internal/durationText.js"
+import { clampedMillis } from "../fibers/clamping.js"
+import * as Microtask from "../fibers/Microtask.js"
 import type { Opened } from "../lab/catalogue/scenarios/Catalog.js"
 import * as Faults from "../lab/simulation/Faults.js"
+import * as OldDuration from "../old/Duration.js"
 import { BadInput } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
@@ -136,8 +138,8 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
         const before = process.cpuUsage()
         const stop = { isAsked: false }
         const asked = Effect.tap(stopSignal, () => Effect.sync(() => stop.isAsked = true))
-        const summary = yield* Effect.scoped(Effect.zipRight(
-          Effect.forkScoped(asked),
+        const summary = yield* Effect.scoped(Effect.andThen(
+          Microtask.forkScoped(asked),
           runSeeds(work, scenario, given.workers, bar.tick, () => stop.isAsked)
         )).pipe(Effect.ensuring(Effect.sync(bar.done)))
         const cpu = process.cpuUsage(before)
@@ -166,7 +168,7 @@ const checkLiars = (
 
 const virtualTime = (name: string, text: string): Effect.Effect<number, BadInput> => {
   const millis = millisIn(text) ??
-    Duration.decodeUnknown(text).pipe(Option.map(Duration.toMillis), Option.getOrElse(() => NaN))
+    OldDuration.decodeUnknown(text).pipe(Option.map(clampedMillis), Option.getOrElse(() => NaN))
   return millis >= 1 && millis <= 86_400_000
     ? Effect.succeed(Math.floor(millis))
     : new BadInput({

@@ -2,12 +2,13 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
-import * as Durations from "../edition/time/Durations.js"
+import * as Microtask from "../fibers/Microtask.js"
 import type { Limits } from "../lab/checker/Checker.js"
 import { acrossRows } from "../lab/checker/internal/vacuity.js"
 import type { Result, RowReport, Table, Verification } from "../lab/checker/Verifier.js"
 import { begin, isAsDocumented } from "../lab/checker/Verifier.js"
 import type { Subject } from "../lab/model/Pack.js"
+import * as Durations from "../time/Durations.js"
 import { BadInput, CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
@@ -88,7 +89,7 @@ const verifying = (subject: Subject, mutant: string | undefined, limits: Limits,
     const now = yield* Durations.makeStopwatch
     const line = status()
     let isStopped = false
-    yield* Effect.forkScoped(Effect.map(stopSignal, () => isStopped = true))
+    yield* Microtask.forkScoped(Effect.map(stopSignal, () => isStopped = true))
     const stop: Stop = { now, end: now() + budgetMillis, isAsked: () => isStopped, show: line.show }
     const reports = yield* Effect.forEach(rows, (row) => runRow(subject.name, row, limits, stop))
     line.done()

@@ -20,7 +20,6 @@
  * @since 0.5.0
  */
 import type * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
@@ -28,9 +27,11 @@ import type { SpawnError } from "../actor/ActorError.js"
 import type { ActorSystem } from "../actor/ActorSystem.js"
 import { make as nodeId, type NodeId } from "../core/NodeId.js"
 import type { Vocabulary } from "../core/Protocol.js"
+import { clampedMillis } from "../fibers/clamping.js"
 import type { Network, NetworkJoinError, NetworkListenError } from "../network/Network.js"
 import type { RecoveryFailed } from "../node/NodeError.js"
 import * as ProtocolNode from "../node/ProtocolNode.js"
+import * as OldStream from "../old/Stream.js"
 import type { ReplicaOptions } from "../services/consensus/ReplicaOptions.js"
 import type { Consensus, StartError } from "../services/consensus/ReplicatedStateMachine.js"
 import type { LogError } from "../services/consensus/SharedLogError.js"
@@ -128,7 +129,7 @@ export const layer = <A = never, E = never, R = never>(
   if (unknown.length > 0) {
     throw new RangeError(`ClusterNode.layer: there is no option ${unknown.join(" or ")}; it takes ${known.join(", ")}`)
   }
-  const lostAfter = Duration.toMillis(options.lostAfter ?? minLostAfter)
+  const lostAfter = clampedMillis(options.lostAfter ?? minLostAfter)
   if (!(lostAfter >= minLostAfter && lostAfter < Infinity)) {
     throw new RangeError(
       `ClusterNode.layer: lostAfter must be finite and at least ${minLostAfter} ms, got ${lostAfter} ms`
@@ -157,7 +158,7 @@ export const layer = <A = never, E = never, R = never>(
  * @category layers
  */
 export const layerProtocol = <I, P extends Vocabulary>(
-  tag: Context.Tag<I, ProtocolNode.ProtocolNode<P>>,
+  tag: Context.Key<I, ProtocolNode.ProtocolNode<P>>,
   options:
     & Pick<ProtocolNode.NodeOptions<NoInfer<P>>, "maxRequests" | "measuresSilence" | "onEvent" | "protocol">
     & { readonly codecs: ProtocolNode.Codecs<NoInfer<P>> }
@@ -178,7 +179,7 @@ export const layerProtocol = <I, P extends Vocabulary>(
     members: "fixed",
     needsDisk: durable !== undefined
   } as const
-  return Layer.scoped(tag, Effect.flatMap(ClusterNode, ({ host }) => host(needs, start)))
+  return Layer.effect(tag, Effect.flatMap(ClusterNode, ({ host }) => host(needs, start)))
 }
 
 /**
@@ -235,7 +236,7 @@ export interface BackupOptions {
  */
 export const backupStream = (options: BackupOptions = {}): Stream.Stream<Uint8Array, BackupFailed, ClusterNode> => {
   const level = levelOf(options)
-  return Stream.flatMap(
+  return OldStream.flatMap(
     ClusterNode,
     ({ backups }) =>
       Stream.concat(backups.stream(level), Stream.drain(Stream.fromEffect(backups.recordComplete(level))))
@@ -260,6 +261,6 @@ export const backupFile = (path: string, options?: BackupOptions): Effect.Effect
   return Effect.flatMap(ClusterNode, ({ backups }) =>
     Files.write(path, backups.stream(level)).pipe(
       Effect.mapError(({ detail }) => new BackupFailed({ detail })),
-      Effect.zipRight(backups.recordComplete(level))
+      Effect.andThen(backups.recordComplete(level))
     ))
 }

@@ -13,13 +13,15 @@
  * @since 0.1.0
  */
 import * as Data from "effect/Data"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../core/NodeId.js"
-import { makeStopwatch } from "../edition/time/Durations.js"
+import { clampedMillis } from "../fibers/clamping.js"
+import * as Microtask from "../fibers/Microtask.js"
+import { makeStopwatch } from "../time/Durations.js"
 import type { Codec, Elements } from "./Codec.js"
 import { codecOf, type Packet } from "./internal/bulk/codec.js"
 import { Incoming, Outgoing } from "./internal/bulk/link.js"
@@ -61,7 +63,7 @@ export interface BulkOptions<H> {
   /** Maximum number of bytes in flight to one peer. A single frame may always be sent. Defaults to 8 MiB. */
   readonly windowBytes?: number | undefined
   /** How long a peer may be silent. Defaults to 10 seconds. */
-  readonly patience?: Duration.DurationInput | undefined
+  readonly patience?: Duration.Input | undefined
 }
 
 /**
@@ -135,15 +137,15 @@ export const join = <H>(options: BulkOptions<H>): Effect.Effect<Bulk<H>, Network
       receive,
       windowBytes = maxFrameBytes
     } = options
-    const millis = Duration.toMillis(patience)
+    const millis = clampedMillis(patience)
     const outgoing = new Map<NodeId, Outgoing<H>>()
     const incoming = new Map<NodeId, Incoming>()
     // the windows of the peers limit it
-    const arrived = yield* Effect.acquireRelease(Queue.unbounded<Effect.Effect<void>>(), Queue.shutdown)
+    const arrived = yield* Effect.acquireRelease(Microtask.queue<Effect.Effect<void>>(), Queue.shutdown)
     let waiting = 0
-    const busy = yield* Effect.makeLatch(false)
+    const busy = yield* Effect.sync(() => new Microtask.Latch(false))
     const now = yield* makeStopwatch
-    const begun = yield* Random.nextIntBetween(1, firstSessions)
+    const begun = yield* Random.nextIntBetween(1, firstSessions, { halfOpen: true })
 
     const onPacket = (from: NodeId, packet: Packet<H>): void => {
       if (packet._tag === "Ack" || packet._tag === "Forgot") {
@@ -161,7 +163,7 @@ export const join = <H>(options: BulkOptions<H>): Effect.Effect<Bulk<H>, Network
         waiting--
         consumed()
       }
-      Queue.unsafeOffer(arrived, Effect.map(receive(from, header, data), done))
+      Queue.offerUnsafe(arrived, Effect.map(receive(from, header, data), done))
     }
     const endpoint = yield* (yield* Network).join({
       node,
@@ -169,7 +171,7 @@ export const join = <H>(options: BulkOptions<H>): Effect.Effect<Bulk<H>, Network
       codec: around(options.header, codecOf),
       receive: onPacket
     })
-    yield* Effect.forkScoped(Effect.forever(Effect.flatten(Queue.take(arrived))))
+    yield* Microtask.forkScoped(Microtask.forever(Effect.flatten(Queue.take(arrived))))
 
     const linkTo = (to: NodeId): Outgoing<H> => {
       let link = outgoing.get(to)
@@ -181,18 +183,18 @@ export const join = <H>(options: BulkOptions<H>): Effect.Effect<Bulk<H>, Network
     const look = Effect.sync(() => {
       const at = now()
       const waiting = [...outgoing.values()].filter((link) => link.probe(at, millis))
-      if (waiting.length === 0) busy.unsafeClose()
+      if (waiting.length === 0) busy.closeUnsafe()
     })
     yield* busy.await.pipe(
-      Effect.zipRight(Effect.sleep(probeMillis)),
-      Effect.zipRight(look),
-      Effect.forever,
-      Effect.forkScoped
+      Effect.andThen(Effect.sleep(probeMillis)),
+      Effect.andThen(look),
+      Microtask.forever,
+      Microtask.forkScoped
     )
     yield* Effect.addFinalizer(() => Effect.sync(() => outgoing.forEach((link) => link.giveUp())))
 
     const until = (to: NodeId, holds: (link: Outgoing<H>) => boolean): Effect.Effect<void, PeerSilent> =>
-      Effect.async((resume) => {
+      Microtask.callback((resume) => {
         const link = linkTo(to)
         if (holds(link)) return resume(Effect.void)
         const wake = (isAlive: boolean): void =>
@@ -202,14 +204,14 @@ export const join = <H>(options: BulkOptions<H>): Effect.Effect<Bulk<H>, Network
       })
     const push = (to: NodeId, header: H, data: Elements): void => {
       linkTo(to).push(header, data, now())
-      busy.unsafeOpen()
+      busy.openUnsafe()
     }
     return {
       send: (to, header, data) => {
         if (data.byteLength > maxFrameBytes) {
-          return Effect.dieMessage(`a frame of ${data.byteLength} bytes, the limit is ${maxFrameBytes}`)
+          return Effect.die(new Error(`a frame of ${data.byteLength} bytes, the limit is ${maxFrameBytes}`))
         }
-        return Effect.zipRight(
+        return Effect.andThen(
           until(to, (link) => link.hasCapacity(data.byteLength)),
           Effect.sync(() => push(to, header, data))
         )

@@ -8,12 +8,12 @@
 import type * as Schema from "effect/Schema"
 import type { PageName, PageReader } from "../core/Pages.js"
 import type { PersistentMap } from "../core/PersistentMap.js"
-import { astOf } from "../edition/Schemas.js"
 import { CodecError, Reader, Writer } from "./Bytes.js"
 import { combinations, composed, derivations, original } from "./codec/derivations.js"
 import { mapCodec } from "./codec/pages/mapCodec.js"
 import { condensedBy } from "./codec/pages/shortForm.js"
 import { compile } from "./codec/schema/schemaCodec.js"
+import { astOf } from "./codec/tree/Schemas.js"
 import type { Codec } from "./codec/types.js"
 import { pagedBy } from "./Paging.js"
 
@@ -43,7 +43,7 @@ export type { Carried, Codec, Elements, Paged } from "./codec/types.js"
  * @since 0.1.0
  * @category constructors
  */
-export const fromSchema = <A, I>(schema: Schema.Schema<A, I>): Codec<A> => {
+export const fromSchema = <A, I>(schema: Schema.Codec<A, I>): Codec<A> => {
   // compile() builds a codec of exactly the values of this AST; the AST has lost the type parameter
   const ast = astOf(schema)
   const node = compile(ast)

@@ -83,7 +83,7 @@ export interface FaultControl {
  * @since 0.1.0
  * @category tags
  */
-export class FaultInjection extends Context.Tag("synod/FaultInjection")<FaultInjection, FaultControl>() {}
+export class FaultInjection extends Context.Service<FaultInjection, FaultControl>()("synod/FaultInjection") {}
 
 /**
  * Adds faults to a network.
@@ -112,7 +112,7 @@ export class FaultInjection extends Context.Tag("synod/FaultInjection")<FaultInj
  */
 export const layer = (plan: Plan = {}): Layer.Layer<Network | FaultInjection, never, Network> => {
   checked("FaultInjection", "plan", Rules.plan, plan)
-  return Layer.scopedContext(Effect.gen(function*() {
+  return Layer.effectContext(Effect.gen(function*() {
     const network = yield* Network
     const { control, decorated } = yield* make(network, plan)
     return Context.make(Network, decorated).pipe(Context.add(FaultInjection, control))
@@ -153,7 +153,7 @@ export const make = (
       Effect.suspend(() => {
         if (isSeeded || !Links.isDrawn(faults)) return Effect.void
         isSeeded = true
-        return Effect.flatMap(Random.nextIntBetween(0, 2 ** 32), (seed) => {
+        return Effect.flatMap(Random.nextIntBetween(0, 2 ** 32, { halfOpen: true }), (seed) => {
           state.draw(Choice.random(seed))
           return Effect.logInfo(Choice.seedLine("FaultInjection", seed))
         })

@@ -13,7 +13,7 @@
  * @since 0.2.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import type * as Layer from "effect/Layer"
 import { configured } from "./internal/config.js"
 import type { NatsOptions } from "./internal/types.js"
@@ -75,5 +75,5 @@ export const layer: (options: NatsOptions) => Layer.Layer<Network.Network, Netwo
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<NatsOptions>
+  options: Config.Wrap<NatsOptions>
 ): Layer.Layer<Network.Network, ConfigError | Network.BrokerError> => configured(options, layer)

@@ -31,7 +31,7 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -59,7 +59,7 @@ export type { DropReason, Endpoint, JoinOptions, NetworkService, NetworkStats, P
  * @since 0.1.0
  * @category tags
  */
-export class Network extends Context.Tag("synod/Network")<Network, NetworkService>() {}
+export class Network extends Context.Service<Network, NetworkService>()("synod/Network") {}
 
 /** @since 0.1.0 */
 export type { MemoryOptions } from "./internal/types.js"
@@ -96,7 +96,7 @@ export const layerMemory = (options: MemoryOptions = {}): Layer.Layer<Network> =
  * @category layers
  */
 export const layerTcp = (options: TcpOptions): Layer.Layer<Network, NetworkListenError> =>
-  Layer.scoped(Network, Effect.zipRight(checkUntestedEffect, makeTcp({ ...options, node: makeId(options.node) })))
+  Layer.effect(Network, Effect.andThen(checkUntestedEffect, makeTcp({ ...options, node: makeId(options.node) })))
 
 /**
  * `layerTcp` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -119,7 +119,7 @@ export const layerTcp = (options: TcpOptions): Layer.Layer<Network, NetworkListe
  * @category layers
  */
 export const layerTcpConfig = (
-  options: Config.Config.Wrap<TcpOptions>
+  options: Config.Wrap<TcpOptions>
 ): Layer.Layer<Network, ConfigError | NetworkListenError> => configured(options, layerTcp)
 
 /** @since 0.2.0 */
@@ -141,7 +141,7 @@ export type { BrokerOptions } from "./internal/types.js"
  * @category layers
  */
 export const layerNats = (options: NatsOptions): Layer.Layer<Network, BrokerError> =>
-  Layer.scoped(Network, makeNats({ ...options, node: makeId(options.node) }))
+  Layer.effect(Network, makeNats({ ...options, node: makeId(options.node) }))
 
 /** @since 0.1.0 */
 export type { WorkersOptions } from "./internal/types.js"
@@ -164,7 +164,7 @@ export type { WorkersOptions } from "./internal/types.js"
  * @category layers
  */
 export const layerWorkers = (options: WorkersOptions): Layer.Layer<Network> =>
-  Layer.scoped(Network, makeWorkers({ ...options, node: makeId(options.node) }))
+  Layer.effect(Network, makeWorkers({ ...options, node: makeId(options.node) }))
 
 /**
  * Creates a channel for each pair of nodes, and returns the ports of each node. Pass a thread its ports in `workerData`

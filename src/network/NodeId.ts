@@ -14,4 +14,4 @@ export { compare, isNodeId, make, type NodeId } from "../core/NodeId.js"
  * @since 0.9.0
  * @category schemas
  */
-export const Schema: Schemas.Schema<NodeId, string> = Schemas.String.pipe(Schemas.filter(isNodeId))
+export const Schema: Schemas.Codec<NodeId, string> = Schemas.String.pipe(Schemas.refine(isNodeId))

@@ -14,10 +14,9 @@
  *
  * @since 0.2.0
  */
-import type { PgClient } from "@effect/sql-pg/PgClient"
-import { PgClient as PgClientTag } from "@effect/sql-pg/PgClient"
+import { type PgClient, PgClient as PgClientTag } from "@effect/sql-pg/PgClient"
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { make as makeId } from "../core/NodeId.js"
@@ -55,7 +54,7 @@ export {
  */
 export const layer = (options: BrokerOptions): Layer.Layer<Network, BrokerError, PgClient> => {
   const checked = { ...options, node: makeId(options.node) }
-  return Layer.scoped(Network, Effect.flatMap(PgClientTag, (client) => makePostgres(checked, client)))
+  return Layer.effect(Network, Effect.flatMap(PgClientTag, (client) => makePostgres(checked, client)))
 }
 
 /**
@@ -79,5 +78,5 @@ export const layer = (options: BrokerOptions): Layer.Layer<Network, BrokerError,
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<BrokerOptions>
+  options: Config.Wrap<BrokerOptions>
 ): Layer.Layer<Network, BrokerError | ConfigError, PgClient> => configured(options, layer)

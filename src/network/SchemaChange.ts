@@ -17,7 +17,7 @@
  * @since 0.2.0
  */
 import * as Data from "effect/Data"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type * as Schema from "effect/Schema"
 import { type Reader, Writer } from "./Bytes.js"
 import type { Codec } from "./Codec.js"
@@ -45,7 +45,7 @@ export interface Description extends description.Description {}
  * @since 0.2.0
  * @category models
  */
-export type Shape<A, I> = Schema.Schema<A, I> | Codec<A>
+export type Shape<A, I> = Schema.Codec<A, I> | Codec<A>
 
 /** @since 0.2.0 */
 export type { Difference } from "./codec/translation/differences.js"
@@ -198,9 +198,9 @@ export const decoder = <A, I>(
   written: Description | string,
   shape: Shape<A, I>,
   options?: ReadOptions
-): Either.Either<Codec<A>["decode"], IncompatibleSchema> => {
+): Result.Result<Codec<A>["decode"], IncompatibleSchema> => {
   const codec = "ast" in shape ? fromSchema(shape) : shape
-  return Either.map(
+  return Result.map(
     resolve(sideOf(written), derive(codec), options),
     (translate) => translate === undefined ? codec.decode : (input) => translatedBy(translate, codec, input)
   )
@@ -243,7 +243,7 @@ export const translator = <A, I, B, J>(
   written: Shape<A, I> | Description | string,
   reader: Shape<B, J> | Description | string,
   options?: ReadOptions
-): Either.Either<Translate | undefined, IncompatibleSchema> => resolve(sideOf(written), sideOf(reader), options)
+): Result.Result<Translate | undefined, IncompatibleSchema> => resolve(sideOf(written), sideOf(reader), options)
 
 /**
  * Returns a function that finds what a value would lose at a reader with another Schema. Use it to send messages to
@@ -292,12 +292,12 @@ const resolve = (
   written: description.Side,
   reader: description.Side,
   options: ReadOptions = {}
-): Either.Either<Translate | undefined, IncompatibleSchema> => {
-  if (isSameSide(written, reader)) return Either.right(undefined)
+): Result.Result<Translate | undefined, IncompatibleSchema> => {
+  if (isSameSide(written, reader)) return Result.succeed(undefined)
   const relation = relateSides(written, reader, { lossless: options.lossless })
   const refused = findingsOf(relation, true).filter(({ change }) => change === "refused")
-  if (refused.length > 0) return Either.left(new IncompatibleSchema({ differences: refused.map(differenceOf) }))
-  return Either.right(runOf(relation))
+  if (refused.length > 0) return Result.fail(new IncompatibleSchema({ differences: refused.map(differenceOf) }))
+  return Result.succeed(runOf(relation))
 }
 
 const derive = <A, I>(shape: Shape<A, I>): description.Side => {
@@ -312,4 +312,4 @@ const derive = <A, I>(shape: Shape<A, I>): description.Side => {
 const sideOf = <A, I>(side: Shape<A, I> | Description | string): description.Side =>
   typeof side !== "string" && ("ast" in side || "encode" in side)
     ? derive(side)
-    : Either.getOrThrowWith(readEdited(side), (reason) => new InvalidDescription({ reason }))
+    : Result.getOrThrowWith(readEdited(side), (reason) => new InvalidDescription({ reason }))

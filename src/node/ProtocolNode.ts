@@ -15,7 +15,7 @@
  *
  * @since 0.1.0
  */
-import * as Cause from "effect/Cause"
+import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
@@ -29,8 +29,10 @@ import * as Mailbox from "../actor/Mailbox.js"
 import * as Supervision from "../actor/Supervision.js"
 import type { NodeId } from "../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../core/Protocol.js"
-import * as Callers from "../edition/Callers.js"
+import { defectsOf, errorsOf } from "../fibers/Causes.js"
+import * as Microtask from "../fibers/Microtask.js"
 import type { Endpoint, Network, NetworkJoinError } from "../network/Network.js"
+import * as OldSchedule from "../old/Schedule.js"
 import { Storage } from "../storage/Storage.js"
 import type { OpenError } from "../storage/StorageError.js"
 import { StorageCorrupt, StorageFailed, StorageForeign } from "../storage/StorageError.js"
@@ -178,7 +180,7 @@ export const make = <P extends Vocabulary>(
 > =>
   Effect.gen(function*() {
     const system = yield* ActorSystem
-    const seed = options.seed ?? (yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER))
+    const seed = options.seed ?? (yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER, { halfOpen: true }))
     const shared = new Shared(options, yield* CurrentProblems)
     const lifetimes = new Lifetimes(
       `${options.channel ?? options.protocol.name} on node ${options.node}`,
@@ -197,7 +199,7 @@ export const make = <P extends Vocabulary>(
       (ref) => system.stop(ref)
     )
     const onHalt = yield* HaltListener
-    yield* Effect.forkScoped(Effect.map(system.await(ref), ({ reason }) => {
+    yield* Microtask.forkScoped(Effect.map(system.await(ref), ({ reason }) => {
       shared.terminate()
       onHalt(reason)
     }))
@@ -215,7 +217,7 @@ export const make = <P extends Vocabulary>(
       node: options.node,
       unsafeRequest,
       request: (request) =>
-        Callers.callback((resume) => {
+        Microtask.callback((resume) => {
           const verdict = unsafeRequest(
             request,
             (reply) =>
@@ -265,7 +267,7 @@ const behavior = <P extends Vocabulary>(shared: Shared<P>, lifetimes: Lifetimes,
     Tick: (incarnation, { duty, incarnation: of }) => {
       if (of !== incarnation) return incarnation
       if (duty === "disks") return incarnation.tickDisks()
-      if (duty === "checkpoint") return Effect.as(Effect.forkScoped(incarnation.checkpoint), incarnation)
+      if (duty === "checkpoint") return Effect.as(Microtask.forkScoped(incarnation.checkpoint), incarnation)
       if (incarnation.driver.isBlocked) return incarnation.whenCapacity(() => incarnation.tick())
       incarnation.tick()
       return incarnation
@@ -280,14 +282,14 @@ const behavior = <P extends Vocabulary>(shared: Shared<P>, lifetimes: Lifetimes,
  * The first restart is immediate. The delays grow, so that a storage that cannot be opened yet is not tried in a tight
  * loop.
  */
-const backoff: Supervision.Backoff = Schedule.andThen(
-  Schedule.fromDelays(0, 10, 20, 40, 80, 160, 320, 640),
+const backoff: Supervision.Backoff = Schedule.concat(
+  OldSchedule.fromDelays(0, 10, 20, 40, 80, 160, 320, 640),
   Schedule.spaced(1_000)
 )
 
 /** Data that cannot be trusted are not opened again, nor is a log that this version cannot execute. */
 const decide = (cause: Cause.Cause<unknown>): Supervision.Directive =>
-  [...Cause.failures(cause), ...Cause.defects(cause)].some(isFatal) ? "stop" : "restart"
+  [...errorsOf(cause), ...defectsOf(cause)].some(isFatal) ? "stop" : "restart"
 
 const isFatal = (error: unknown): boolean =>
   error instanceof StorageFailed || error instanceof StorageCorrupt || error instanceof StorageForeign ||

@@ -11,8 +11,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
-import * as Sides from "../edition/Sides.js"
+import * as Result from "effect/Result"
 import { boolean, checked, onlyRow } from "./columns.js"
 import { type Session, together } from "./sessions.js"
 import { codeOf, quoted, waitsForStandby } from "./sql.js"
@@ -81,9 +80,9 @@ export class Backlog {
     const { count } = this
     const query = question(this.schema, this.options.hasLockTimeout, performance.now() - this.abandonedAt)
     session.query(query, [], (reply) => {
-      const answer = Either.flatMap(reply, (rows) => checked(rows, (all) => boolean(onlyRow(all), "waiting")))
-      const isWaiting = Either.isRight(answer) && Sides.right(answer)
-      const isOver = Either.isRight(answer) ? !isWaiting : codeOf(Sides.left(answer)) === "42501" // it may not ask
+      const answer = Result.flatMap(reply, (rows) => checked(rows, (all) => boolean(onlyRow(all), "waiting")))
+      const isWaiting = Result.isSuccess(answer) && answer.success
+      const isOver = Result.isSuccess(answer) ? !isWaiting : codeOf(answer.failure) === "42501" // it may not ask
       this.askAt = isWaiting ? performance.now() + pollMillis : undefined
       if (isOver && count === this.count) {
         this.count = 0

@@ -13,12 +13,12 @@
  *
  * @internal
  */
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
+import type { SqlError } from "effect/sql/SqlError"
 import type * as Pg from "pg"
-import { sqlError } from "../edition/Postgres.js"
+import { sqlError } from "./client.js"
 import { type Budget, type Done, type Driver, type Pooled, pooled, type Session, type Sessions } from "./sessions.js"
 
 export interface Demand {
@@ -68,13 +68,13 @@ const ownOrCommon = (own: Pooled, common: Pooled): Sessions => (onTaken, isWante
 
   let isAnswered = false
   const answer: Done<Session> = (taken) => {
-    if (isAnswered) return Either.getOrUndefined(taken)?.release()
+    if (isAnswered) return Result.getOrUndefined(taken)?.release()
     isAnswered = true
     onTaken(taken)
   }
   const isStillWanted = () => !isAnswered && isWanted()
   own.sessions(answer, isStillWanted, onRefused)
-  common.sessions((taken) => Either.isRight(taken) ? answer(taken) : undefined, isStillWanted)
+  common.sessions((taken) => Result.isSuccess(taken) ? answer(taken) : undefined, isStillWanted)
 }
 
 const admitting = (most: number): Effect.Effect<void, SqlError, Scope.Scope> => {

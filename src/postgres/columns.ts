@@ -6,11 +6,10 @@
  *
  * @internal
  */
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
-import { sqlError } from "../edition/Postgres.js"
-import * as Sides from "../edition/Sides.js"
+import * as Result from "effect/Result"
+import type { SqlError } from "effect/sql/SqlError"
+import { sqlError } from "./client.js"
 import { mistake, reasonOf } from "./sql.js"
 
 export type Row = Readonly<Record<string, unknown>>
@@ -77,15 +76,15 @@ export const optionalRow = (rows: Rows): Row | undefined => {
 
 export const onlyRow = (rows: Rows): Row => optionalRow(rows) ?? firstRow(rows)
 
-export const checked = <A>(rows: Rows, read: (rows: Rows) => A): Either.Either<A, SqlError> => {
+export const checked = <A>(rows: Rows, read: (rows: Rows) => A): Result.Result<A, SqlError> => {
   try {
-    return Either.right(read(rows))
+    return Result.succeed(read(rows))
   } catch (cause) {
-    return Either.left(sqlError(reasonOf(cause), cause))
+    return Result.fail(sqlError(reasonOf(cause), cause))
   }
 }
 
 export const reading = <A, E, R>(
   reply: Effect.Effect<Rows, E, R>,
   read: (rows: Rows) => A
-): Effect.Effect<A, E | SqlError, R> => Effect.flatMap(reply, (rows) => Sides.toEffect(checked(rows, read)))
+): Effect.Effect<A, E | SqlError, R> => Effect.flatMap(reply, (rows) => Effect.fromResult(checked(rows, read)))

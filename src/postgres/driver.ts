@@ -3,16 +3,17 @@
  *
  * @internal
  */
-import type { PgClientConfig } from "@effect/sql-pg/PgClient"
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
+import type * as PgClient from "@effect/sql-pg/PgClient"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Redacted from "effect/Redacted"
+import * as Result from "effect/Result"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { connect } from "node:net"
 import { createSecureContext } from "node:tls"
-import { hasAddress, loginOf, sqlError, tlsReadingOf } from "../edition/Postgres.js"
-import * as Sides from "../edition/Sides.js"
+import * as Microtask from "../fibers/Microtask.js"
+import * as ObservedLog from "../fibers/ObservedLog.js"
+import { hasAddress, loginOf, sqlError, tlsReadingOf } from "./client.js"
 import { onlyRow, reading, type Row, text } from "./columns.js"
 import { makeLogin, settingsOf, withoutTls } from "./login.js"
 import { Runner } from "./runner.js"
@@ -35,14 +36,14 @@ const probeMillis = 30_000
 /** The clients whose connections come from a driver. */
 export const ownClients = new WeakMap<object, Driver>()
 
-const configOf = (sql: SqlClient) => (sql as { readonly config?: PgClientConfig }).config // a `PgClient` has it
+const configOf = (sql: SqlClient) => (sql as { readonly config?: PgClient.PgPoolConfig }).config // a `PgClient` has it
 
 /** Keeps only the message of an error, because that of an invalid URL has the password in a field. */
 const checking = <A>(check: () => A): Effect.Effect<A, SqlError> =>
   Effect.try({ try: check, catch: (error) => sqlError(reasonOf(error), mistake(reasonOf(error))) })
 
 /** Fails if Effect's client has less protection than this configuration says. */
-export const checkTls = (config: PgClientConfig): Effect.Effect<void, SqlError> =>
+export const checkTls = (config: PgClient.PgPoolConfig): Effect.Effect<void, SqlError> =>
   checking(() => {
     const settings = settingsOf(config)
     const ignored = ignoredBy(tlsReadingOf(config, settings.parameters), settings)
@@ -69,15 +70,15 @@ const loadPg = async () => {
 }
 
 /** What the settings say about TLS. It logs those that contradict each other. */
-const readTls = (config: PgClientConfig): Effect.Effect<Tls, SqlError> =>
+const readTls = (config: PgClient.PgPoolConfig): Effect.Effect<Tls, SqlError> =>
   Effect.gen(function*() {
     const tls = yield* checking(() => tlsOf(settingsOf(config)))
-    if (tls.warning !== undefined) yield* Effect.logWarning(`PostgreSQL: ${tls.warning}`)
+    if (tls.warning !== undefined) yield* ObservedLog.warning(`PostgreSQL: ${tls.warning}`)
     return tls
   })
 
 /** Moves all settings of TLS into the option `ssl`, the only place where Effect's clients honour them. */
-export const withTlsInOption = (config: PgClientConfig): Effect.Effect<PgClientConfig, SqlError> =>
+export const withTlsInOption = (config: PgClient.PgPoolConfig): Effect.Effect<PgClient.PgPoolConfig, SqlError> =>
   Effect.gen(function*() {
     const pg = yield* Effect.promise(loadPg)
     const { binding, isOptional, ssl } = yield* readTls(config)
@@ -103,7 +104,7 @@ const sslRequest = Uint8Array.of(0, 0, 0, 8, 4, 210, 22, 47)
 
 /** Asks a server whether it has TLS. Effect's clients cannot both accept any certificate and do without one. */
 const offersTls = (host: string, port: number): Effect.Effect<boolean, SqlError> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     const socket = connect({ host, port, timeout: probeMillis })
     const fail = (cause: Error) => resume(Effect.fail(sqlError(cause.message, cause)))
     socket.on("error", fail)
@@ -118,7 +119,7 @@ const offersTls = (host: string, port: number): Effect.Effect<boolean, SqlError>
   })
 
 /** Returns undefined without the package `pg`. Fails if a setting cannot be honoured. */
-export const makeDriver = (config: PgClientConfig): Effect.Effect<Driver | undefined, SqlError> =>
+export const makeDriver = (config: PgClient.PgPoolConfig): Effect.Effect<Driver | undefined, SqlError> =>
   Effect.gen(function*() {
     const pg = yield* Effect.promise(loadPg)
     yield* readTls(config)
@@ -126,26 +127,26 @@ export const makeDriver = (config: PgClientConfig): Effect.Effect<Driver | undef
   })
 
 /** Returns the driver for a client, or the reason why it has none. Fails if the client itself does not work. */
-export const driverOf = (sql: SqlClient): Effect.Effect<Either.Either<Driver, string>, SqlError> =>
+export const driverOf = (sql: SqlClient): Effect.Effect<Result.Result<Driver, string>, SqlError> =>
   Effect.gen(function*() {
     const [own, config] = [ownClients.get(sql), configOf(sql)]
     const probe = reading(new Runner(borrowed(sql), probeMillis).run(identity), identityIn) // fails on a standby
-    if (own !== undefined) return yield* Effect.as(probe, Either.right(own))
-    if (config === undefined) return Either.left("the client is not a PgClient")
+    if (own !== undefined) return yield* Effect.as(probe, Result.succeed(own))
+    if (config === undefined) return Result.fail("the client is not a PgClient")
     yield* checkTls(config)
-    if (!hasAddress(config)) return Either.left("the configuration of the client has no host")
+    if (!hasAddress(config)) return Result.fail("the configuration of the client has no host")
     const driver = yield* makeDriver(config)
-    if (driver === undefined) return Either.left("the package pg cannot be imported")
+    if (driver === undefined) return Result.fail("the package pg cannot be imported")
     for (let attempt = 1;; attempt++) {
       const expected = yield* probe
       const found = yield* withClient(driver, async (client) => identityIn((await client.query<Row>(identity)).rows))
         .pipe(
-          Effect.timeoutFail({ duration: probeMillis, onTimeout: () => new Error("timeout expired") }),
-          Effect.either
+          Effect.timeoutOrElse({ duration: probeMillis, orElse: () => Effect.fail(new Error("timeout expired")) }),
+          Effect.result
         )
-      if (Either.isRight(found) && Sides.right(found) === expected) return Either.right(driver)
-      const reason = Either.isLeft(found) ? reasonOf(Sides.left(found)) : "they reach another server, user or setting"
-      if (attempt === probeAttempts || reason.includes("timeout")) return Either.left(reason)
+      if (Result.isSuccess(found) && found.success === expected) return Result.succeed(driver)
+      const reason = Result.isFailure(found) ? reasonOf(found.failure) : "they reach another server, user or setting"
+      if (attempt === probeAttempts || reason.includes("timeout")) return Result.fail(reason)
     }
   })
 

@@ -6,9 +6,9 @@
  *
  * @internal
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { boolean, onlyRow, reading, type Row } from "./columns.js"
 import { Refusal } from "./refusal.js"
 import { codeOf, mistake, reasonOf } from "./sql.js"

@@ -6,9 +6,9 @@
  *
  * @internal
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
-import * as Effect from "effect/Effect"
+import type * as Effect from "effect/Effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { Buffer } from "node:buffer"
 import type { Row, Rows } from "./columns.js"
 import { boolean, bytes, integer, onlyRow, orNull, parserAdvice, reading, text } from "./columns.js"

@@ -7,12 +7,12 @@
  * @internal
  */
 import type { PgClient } from "@effect/sql-pg/PgClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
+import type { SqlError } from "effect/sql/SqlError"
 import type * as Pg from "pg"
-import { listen, sqlError } from "../edition/Postgres.js"
-import * as Sides from "../edition/Sides.js"
+import * as Microtask from "../fibers/Microtask.js"
+import { listen, sqlError } from "./client.js"
 import { ownClients } from "./driver.js"
 import type { Runner } from "./runner.js"
 import type { Driver, Pooled } from "./sessions.js"
@@ -31,8 +31,8 @@ export const listenerOf =
     const substitute = Effect.suspend(() => {
       let isWanted = true
       return listen(client, channel, (payload) => isWanted && hear(payload)).pipe(
-        Effect.catchAllDefect((cause) => Effect.fail(sqlError("Failed to listen", cause))),
-        Effect.disconnect, // its end waits for the server
+        Effect.catchDefect((cause) => Effect.fail(sqlError("Failed to listen", cause))),
+        Microtask.disconnect, // its end waits for the server
         Effect.ensuring(Effect.sync(() => isWanted = false))
       )
     })
@@ -118,7 +118,7 @@ const probe = async (line: Line, prober: Runner, channel: string): Promise<void>
   await new Promise((resolve, reject) => {
     line.on(channel, resolve)
     prober.attempt(notification, [channel, ""], (sent) => {
-      if (Either.isLeft(sent)) reject(Sides.left(sent))
+      if (Result.isFailure(sent)) reject(sent.failure)
     })
   })
   await line.query(`UNLISTEN ${identifier(channel)}`)

@@ -3,11 +3,11 @@
  *
  * @internal
  */
-import type { PgClientConfig } from "@effect/sql-pg/PgClient"
-import * as Either from "effect/Either"
+import type * as PgClient from "@effect/sql-pg/PgClient"
 import * as Redacted from "effect/Redacted"
+import * as Result from "effect/Result"
 import type * as Pg from "pg"
-import { loginOf } from "../edition/Postgres.js"
+import { loginOf } from "./client.js"
 import { parsers } from "./parsers.js"
 import { mistake } from "./sql.js"
 import type { Settings } from "./tls.js"
@@ -24,7 +24,7 @@ const hasTls = (text: string, names: RegExp): boolean => [...text.matchAll(names
 const isMalformed = (url: string): boolean =>
   /^postgres(ql)?:/.test(url) && ![url, encodeURI(url)].some((text) => URL.canParse(text.replace("@/", "@socket/")))
 
-export const settingsOf = ({ ssl, url }: PgClientConfig): Settings => {
+export const settingsOf = ({ ssl, url }: PgClient.PgPoolConfig): Settings => {
   const whole = url === undefined ? "" : Redacted.value(url)
   const text = query.exec(whole)?.[0].trim() ?? ""
   if (isMalformed(whole)) {
@@ -51,7 +51,7 @@ export const withoutTls = (url: string): string =>
 export type Login = Pg.ClientConfig & { readonly Client: new(options?: Pg.ClientConfig) => Pg.Client }
 
 /** Throws if a setting cannot be honoured. */
-export const makeLogin = (pg: Pick<typeof Pg, "Client">, config: PgClientConfig): Login => {
+export const makeLogin = (pg: Pick<typeof Pg, "Client">, config: PgClient.PgPoolConfig): Login => {
   const [settings, login] = [settingsOf(config), loginOf(config)]
   let tls = tlsOf(settings)
   return {
@@ -60,7 +60,7 @@ export const makeLogin = (pg: Pick<typeof Pg, "Client">, config: PgClientConfig)
     Client: class extends pg.Client {
       constructor(options?: Pg.ClientConfig) {
         // certificates are renewed, and a file may be missing for that moment
-        tls = Either.getOrElse(Either.try(() => tlsOf(settings)), () => tls)
+        tls = Result.getOrElse(Result.try(() => tlsOf(settings)), () => tls)
         super({
           ...options,
           password: login.password, // a pool makes it non-enumerable

@@ -11,12 +11,12 @@
  *
  * @internal
  */
-import type { PgClientConfig } from "@effect/sql-pg/PgClient"
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
+import type * as PgClient from "@effect/sql-pg/PgClient"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import * as Schema from "effect/Schema"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { boolean, integer, onlyRow, orNull, reading, type Row, text } from "./columns.js"
 import { ownClients } from "./driver.js"
 import { cannotTell, label } from "./timeline.js"
@@ -132,7 +132,7 @@ export const serverOf = (sql: SqlClient): Effect.Effect<Server | undefined, SqlE
 
 const addressOf = (sql: SqlClient): string | null => {
   // a `PgClient` has its configuration
-  const config = ownClients.get(sql)?.config ?? (sql as { readonly config?: PgClientConfig }).config
+  const config = ownClients.get(sql)?.config ?? (sql as { readonly config?: PgClient.PgPoolConfig }).config
   const url = config?.url === undefined ? "" : Redacted.value(config.url)
   const { hostname, port } = URL.canParse(url) ? new URL(url) : { hostname: config?.host, port: config?.port }
   return hostname ? `${hostname}:${port || 5432}` : null

@@ -7,14 +7,13 @@
  *
  * @internal
  */
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
+import type { SqlError } from "effect/sql/SqlError"
 import { createHash } from "node:crypto"
-import * as Callers from "../edition/Callers.js"
-import { sqlError } from "../edition/Postgres.js"
-import * as Sides from "../edition/Sides.js"
+import * as Microtask from "../fibers/Microtask.js"
 import { type Backlog, pollMillis } from "./backlog.js"
+import { sqlError } from "./client.js"
 import { boolean, checked, type Rows } from "./columns.js"
 import type { Done, Query, Session, Sessions } from "./sessions.js"
 import { together } from "./sessions.js"
@@ -100,16 +99,16 @@ export class Runner {
         : phase === "held"
         ? `${noAnswer}: earlier statements still wait for a lock or a synchronous standby, so this one was not sent`
         : noAnswer
-      done(Either.left(sqlError(reason)))
+      done(Result.fail(sqlError(reason)))
     }, Math.min(this.timeoutMillis, longestTimer))
     const send = (session: Session, left: number): void => {
       phase = "sent"
       session.query(...this.queryOf(statement, values), (answer) => {
-        const result = Either.flatMap(answer, (rows) => checked(rows, expectComplete))
-        if (Either.isLeft(result) && codeOf(Sides.left(result)) === readOnly) session.drop()
+        const result = Result.flatMap(answer, (rows) => checked(rows, expectComplete))
+        if (Result.isFailure(result) && codeOf(result.failure) === readOnly) session.drop()
         else session.release()
         phase = "connecting"
-        if (Either.isLeft(result) && this.isRepeatable(Sides.left(result)) && left > 0 && isWanted) begin(left - 1)
+        if (Result.isFailure(result) && this.isRepeatable(result.failure) && left > 0 && isWanted) begin(left - 1)
         else done(result)
       })
     }
@@ -121,11 +120,11 @@ export class Runner {
       if (!isWanted) return
       if (backlog?.concerns(text) && !backlog.takeTurn()) return hold(left)
       const onTaken: Done<Session> = (taken) => {
-        if (Either.isLeft(taken)) {
+        if (Result.isFailure(taken)) {
           backlog?.onUnreachable()
-          return done(Either.left(Sides.left(taken)))
+          return done(Result.fail(taken.failure))
         }
-        const session = Sides.right(taken)
+        const session = taken.success
         if (!isWanted) return session.release()
         drop = session.drop
         if (!backlog?.concerns(text)) return send(session, left)
@@ -143,7 +142,7 @@ export class Runner {
 
   /** An interrupted caller does not wait for the statement. */
   readonly run = (statement: Statement, ...values: ReadonlyArray<unknown>): Effect.Effect<Rows, SqlError> =>
-    Callers.callback((resume) => this.attempt(statement, values, (result) => resume(Sides.toEffect(result))))
+    Microtask.callback((resume) => this.attempt(statement, values, (result) => resume(Effect.fromResult(result))))
 
   private queryOf(statement: Statement, values: ReadonlyArray<unknown>): [Query, ReadonlyArray<unknown>] {
     if (typeof statement !== "string" && !("text" in statement)) return [together(readCommitted(statement, values)), []]

@@ -3,9 +3,9 @@
  *
  * @internal
  */
-import type * as SqlClient from "@effect/sql/SqlClient"
-import { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import type * as SqlClient from "effect/sql/SqlClient"
+import { SqlError } from "effect/sql/SqlError"
 import { boolean, integer, onlyRow, orNull, reading, type Row, type Rows, text } from "./columns.js"
 import { checkDurability } from "./durability.js"
 import { checkHabits } from "./habits.js"
@@ -160,9 +160,7 @@ export const versionOf = (sql: SqlClient.SqlClient, layout: Layout): Effect.Effe
 
 const recordedVersion = (sql: SqlClient.SqlClient, { version }: Layout): Effect.Effect<number, SqlError> =>
   reading(sql.unsafe<Row>(`SELECT max(version) AS version FROM ${version}`), versionIn).pipe(
-    Effect.catchAll((error) =>
-      ["3F000", "42P01"].includes(codeOf(error) ?? "") ? Effect.succeed(0) : Effect.fail(error)
-    )
+    Effect.catch((error) => ["3F000", "42P01"].includes(codeOf(error) ?? "") ? Effect.succeed(0) : Effect.fail(error))
   )
 
 /** Brings the tables to the version of this release. Two nodes may do it at the same time. */
@@ -208,5 +206,5 @@ export const exclusively = <E>(
     yield* change
   })).pipe(
     // on a connection that broke, the client cannot roll back either, and takes that for a defect
-    Effect.catchAllDefect((defect) => defect instanceof SqlError ? Effect.fail(defect) : Effect.die(defect))
+    Effect.catchDefect((defect) => defect instanceof SqlError ? Effect.fail(defect) : Effect.die(defect))
   )

@@ -8,28 +8,27 @@
  *
  * @internal
  */
-import type { PgClientConfig } from "@effect/sql-pg/PgClient"
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { Connection } from "@effect/sql/SqlConnection"
-import { SqlError } from "@effect/sql/SqlError"
+import type * as PgClient from "@effect/sql-pg/PgClient"
 import * as Cause from "effect/Cause"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { Connection } from "effect/sql/SqlConnection"
+import { SqlError } from "effect/sql/SqlError"
 import { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import type * as Pg from "pg"
-import * as Fibers from "../edition/Fibers.js"
-import { execute, executeAll, executeAtomically, sqlError } from "../edition/Postgres.js"
-import * as Sides from "../edition/Sides.js"
+import { clampedMillis, clampedSeconds } from "../fibers/clamping.js"
+import * as Microtask from "../fibers/Microtask.js"
+import { execute, executeAll, executeAtomically, sqlError } from "./client.js"
 import { checked, type Row, type Rows } from "./columns.js"
 import { dataSamples } from "./habits.js"
 import type { Login } from "./login.js"
 import { codeOf } from "./sql.js"
 
-export type Done<A> = (result: Either.Either<A, SqlError>) => void
+export type Done<A> = (result: Result.Result<A, SqlError>) => void
 
 /** A connection prepares a statement with a name once. */
 export interface Query {
@@ -72,7 +71,7 @@ export interface Budget {
 export interface Driver {
   readonly pg: Pick<typeof Pg, "Pool">
   readonly login: Login
-  readonly config: PgClientConfig
+  readonly config: PgClient.PgPoolConfig
   /** The connections of a node. Its services open no others. */
   readonly budget?: Budget
 }
@@ -139,8 +138,8 @@ export const poolOf = (
   const pool = new pg.Pool({
     ...options,
     max: config.maxConnections,
-    idleTimeoutMillis: config.idleTimeout ? Duration.toMillis(config.idleTimeout) : undefined,
-    maxLifetimeSeconds: config.connectionTTL ? Duration.toSeconds(config.connectionTTL) : undefined,
+    idleTimeoutMillis: config.idleTimeout ? clampedMillis(config.idleTimeout) : undefined,
+    maxLifetimeSeconds: config.connectionTTL ? clampedSeconds(config.connectionTTL) : undefined,
     ...limits
   })
   // the statement that uses a broken connection has the error too
@@ -175,15 +174,15 @@ export const pooled = (
   pool.on("connect", (client) => open.add(client)).on("remove", (client) => open.delete(client))
   const sessions: Sessions = (onTaken, isWanted, onRefused) =>
     pool.connect((cause, client) => {
-      if (!cause && client !== undefined) return onTaken(Either.right(ownSession(client, drop)))
+      if (!cause && client !== undefined) return onTaken(Result.succeed(ownSession(client, drop)))
       if (!isRefusedLogin(cause) || !isWanted()) {
-        return onTaken(Either.left(sqlError(notAcquired, cause)))
+        return onTaken(Result.fail(sqlError(notAcquired, cause)))
       }
       if (cause) onRefused?.(cause)
       if (codeOf(cause) === tooManyConnections && open.size > 0) {
         setTimeout(sessions, crowdedMillis, onTaken, isWanted, onRefused)
       } else if (spare === undefined) {
-        onTaken(Either.left(sqlError(notAcquired, cause)))
+        onTaken(Result.fail(sqlError(notAcquired, cause)))
       } else {
         spare(onTaken, isWanted, onRefused)
       }
@@ -221,8 +220,8 @@ const ownSession = (client: Pg.PoolClient, drop: Drop): Session => {
           warning = undefined
           done(
             cause
-              ? Either.left(sqlError("Failed to execute statement", cause))
-              : Either.right((Array.isArray(result) ? result.at(-1)! : result).rows)
+              ? Result.fail(sqlError("Failed to execute statement", cause))
+              : Result.succeed((Array.isArray(result) ? result.at(-1)! : result).rows)
           )
         }
       ),
@@ -235,7 +234,7 @@ const ownSession = (client: Pg.PoolClient, drop: Drop): Session => {
 export const reserve = (sql: SqlClient): Effect.Effect<Connection, SqlError, Scope.Scope> =>
   Effect.uninterruptibleMask((restore) =>
     // a Scope that is closed already runs the finalizer at once
-    Effect.flatMap(Effect.forkDaemon(sql.reserve), (fiber) => restore(Effect.flatten(Fibers.exitOf(fiber))))
+    Effect.flatMap(Microtask.forkDetach(sql.reserve), (fiber) => restore(Effect.flatten(Microtask.awaitFiber(fiber))))
   )
 
 /**
@@ -260,9 +259,9 @@ export const terminateSelf = (connection: Connection): Effect.Effect<void> =>
 export const callback = <A>(effect: Effect.Effect<A, SqlError>, done: Done<A>): void =>
   void Effect.runCallback(effect, {
     onExit: (exit) => {
-      if (Exit.isSuccess(exit)) return done(Either.right(exit.value))
+      if (Exit.isSuccess(exit)) return done(Result.succeed(exit.value))
       const cause = Cause.squash(exit.cause)
-      done(Either.left(cause instanceof SqlError ? cause : sqlError("The client failed", cause)))
+      done(Result.fail(cause instanceof SqlError ? cause : sqlError("The client failed", cause)))
     }
   })
 
@@ -270,7 +269,7 @@ export const callback = <A>(effect: Effect.Effect<A, SqlError>, done: Done<A>): 
 export const borrowed = (sql: SqlClient): Sessions => (onTaken) => {
   const scope = Effect.runSync(Scope.make())
   const giveBack = Scope.close(scope, Exit.void)
-  const taken = Scope.extend(sql.reserve, scope).pipe(
+  const taken = Scope.provide(sql.reserve, scope).pipe(
     Effect.mapError(({ cause }) => sqlError(notAcquired, cause)),
     Effect.onError(() => giveBack)
   )
@@ -292,7 +291,7 @@ const borrowedSession = (connection: Connection, giveBack: Effect.Effect<void>):
         done
       ),
     release: () => end(giveBack),
-    drop: () => end(Effect.zipRight(terminateSelf(connection), giveBack))
+    drop: () => end(Effect.andThen(terminateSelf(connection), giveBack))
   }
 }
 
@@ -309,11 +308,12 @@ export const distrustingAfter = (sessions: Sessions, millis: number): Sessions =
       session.query(
         query,
         values,
-        (result) => done(Either.isRight(result) && performance.now() - sentAt >= millis ? Either.left(late()) : result)
+        (result) =>
+          done(Result.isSuccess(result) && performance.now() - sentAt >= millis ? Result.fail(late()) : result)
       )
     }
   })
-  return (onTaken, ...rest) => sessions((taken) => onTaken(Either.map(taken, distrusting)), ...rest)
+  return (onTaken, ...rest) => sessions((taken) => onTaken(Result.map(taken, distrusting)), ...rest)
 }
 
 /**
@@ -322,13 +322,13 @@ export const distrustingAfter = (sessions: Sessions, millis: number): Sessions =
  */
 const borrowedIfFaithful = (sql: SqlClient): Sessions => (onTaken, ...rest) =>
   borrowed(sql)((taken) => {
-    if (Either.isLeft(taken)) return onTaken(taken)
-    const session = Sides.right(taken)
+    if (Result.isFailure(taken)) return onTaken(taken)
+    const session = taken.success
     session.query({ text: dataSamples.text }, dataSamples.values, (reply) => {
-      const result = Either.flatMap(reply, (rows) => checked(rows, dataSamples.read))
-      if (Either.isRight(result)) return onTaken(taken)
+      const result = Result.flatMap(reply, (rows) => checked(rows, dataSamples.read))
+      if (Result.isSuccess(result)) return onTaken(taken)
       session.release()
-      onTaken(Either.left(sqlError(notAcquired, Sides.left(result).cause)))
+      onTaken(Result.fail(sqlError(notAcquired, result.failure.cause)))
     })
   }, ...rest)
 

@@ -3,12 +3,15 @@
  *
  * @internal
  */
-import { SqlError } from "@effect/sql/SqlError"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { sqlError } from "../edition/Postgres.js"
-import * as Durations from "../edition/time/Durations.js"
+import { SqlError } from "effect/sql/SqlError"
+import { clampedMillis } from "../fibers/clamping.js"
+import * as Microtask from "../fibers/Microtask.js"
+import * as ObservedLog from "../fibers/ObservedLog.js"
+import * as Durations from "../time/Durations.js"
+import { sqlError } from "./client.js"
 import { detailOf, mayPass } from "./refusal.js"
 
 const longestPauseMillis = 1_000
@@ -18,8 +21,7 @@ const reportMillis = 10_000
 const leastAttemptMillis = 10_000
 
 /** Reads the option `startTimeout`. */
-export const startMillisOf = (startTimeout: Duration.DurationInput = "1 minute"): number =>
-  Duration.toMillis(startTimeout)
+export const startMillisOf = (startTimeout: Duration.Input = "1 minute"): number => clampedMillis(startTimeout)
 
 /** Repeats the attempt while it fails for a reason that may pass. At the limit, it fails with the last error. */
 export const awaitDatabase = <A, E, R>(
@@ -34,14 +36,14 @@ export const awaitDatabase = <A, E, R>(
       if (detail === reported.detail && now() - reported.at < reportMillis) return Effect.void
       reported = { detail, at: now() }
       const left = limitMillis === Infinity ? "" : ` for up to ${Math.ceil((limitMillis - now()) / 1_000)} more seconds`
-      return Effect.logWarning(`PostgreSQL is not available, so the start waits${left}: ${detail}`)
+      return ObservedLog.warning(`PostgreSQL is not available, so the start waits${left}: ${detail}`)
     }
     const repeat = (pauseMillis: number): Effect.Effect<A, E, R> =>
-      Effect.catchAll(attempt, (error) => {
+      Effect.catch(attempt, (error) => {
         if (!(error instanceof SqlError) || !mayPass(error) || now() >= limitMillis) return Effect.fail(error)
         last = error
         return report(detailOf(error)).pipe(
-          Effect.zipRight(Durations.sleep(Math.min(pauseMillis, limitMillis - now()))),
+          Effect.andThen(Durations.sleep(Math.min(pauseMillis, limitMillis - now()))),
           Effect.flatMap(() => repeat(Math.min(2 * pauseMillis, longestPauseMillis)))
         )
       })
@@ -51,5 +53,5 @@ export const awaitDatabase = <A, E, R>(
       (): Exit.Exit<A, E | SqlError> =>
         Exit.fail(last ?? sqlError("no answer in time; look for a lock or an absent synchronous standby"))
     )
-    return yield* Effect.flatten(Effect.raceFirst(Effect.disconnect(Effect.exit(repeat(100))), expiry))
+    return yield* Effect.flatten(Effect.raceFirst(Microtask.disconnect(Effect.exit(repeat(100))), expiry))
   })

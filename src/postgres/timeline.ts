@@ -6,9 +6,10 @@
  *
  * @internal
  */
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import type { SqlError } from "effect/sql/SqlError"
 import { createHash } from "node:crypto"
+import * as ObservedLog from "../fibers/ObservedLog.js"
 import { onlyRow, reading, type Rows, text } from "./columns.js"
 import type { Runner } from "./runner.js"
 import { codeOf, reasonOf, server } from "./sql.js"
@@ -79,7 +80,7 @@ export class TimelineWatch {
       if (expected === undefined) {
         return this.skipped-- > 0 ? statement(undefined) : Effect.flatMap(this.lookUp(), statement)
       }
-      return Effect.catchAll(statement(expected), (error) =>
+      return Effect.catch(statement(expected), (error) =>
         codeOf(error) === invalidInteger || cannotTell(error)
           ? Effect.flatMap(this.lookUp(), (now) => now?.label === expected.label ? Effect.fail(error) : statement(now))
           : Effect.fail(error))
@@ -104,7 +105,7 @@ export class TimelineWatch {
         if (this.failures++ > 0) return Effect.succeed(undefined)
         const warning = `PostgreSQL: the server does not tell its timeline (${reasonOf(error)}). After a failover, ` +
           "this node cannot notice that it still uses the former primary, so always stop that server"
-        return Effect.as(Effect.logWarning(warning), undefined)
+        return Effect.as(ObservedLog.warning(warning), undefined)
       }
     })
   }

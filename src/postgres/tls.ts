@@ -10,7 +10,7 @@
 import { readFileSync } from "node:fs"
 import type { ConnectionOptions } from "node:tls"
 import { checkServerIdentity } from "node:tls"
-import type { TlsReading } from "../edition/Postgres.js"
+import type { TlsReading } from "./client.js"
 import { mistake, reasonOf } from "./sql.js"
 
 type Texts = Readonly<Partial<Record<string, string>>>

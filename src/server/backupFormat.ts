@@ -10,10 +10,9 @@
  * ```
  * The last line has the hash of all lines before it. Readers ignore fields that they do not know.
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { createHash } from "node:crypto"
-import * as Sides from "../edition/Sides.js"
 import type { Entry } from "../protocols/key-value/Entries.js"
 import type { KeySnapshot, LeaseEntry } from "../services/key-value/internal/snapshot.js"
 
@@ -73,7 +72,7 @@ type Line =
   | { readonly _tag: "Entry"; readonly entry: Entry }
   | { readonly _tag: "End"; readonly sha256: string; readonly keys: number }
 
-const decodeHead = Schema.decodeUnknownEither(Head)
+const decodeHead = Schema.decodeUnknownResult(Head)
 
 const hasHead = Schema.is(Schema.Struct({ synod: Schema.String }))
 
@@ -81,12 +80,12 @@ const hasHead = Schema.is(Schema.Struct({ synod: Schema.String }))
 export const foreign = "is not a backup of a Synod store"
 
 /** Reads the first line. Returns why it is not that of a backup. */
-export const readHead = (line: string): Either.Either<Head, string> => {
+export const readHead = (line: string): Result.Result<Head, string> => {
   const json = parse(line)
   const head = decodeHead(json)
-  if (Either.isRight(head)) return Either.right(Sides.right(head))
-  if (!hasHead(json) || !json.synod.startsWith("backup/")) return Either.left(foreign)
-  return Either.left(
+  if (Result.isSuccess(head)) return Result.succeed(head.success)
+  if (!hasHead(json) || !json.synod.startsWith("backup/")) return Result.fail(foreign)
+  return Result.fail(
     json.synod === "backup/1" ? "line 1: is damaged" : `has the format ${json.synod}, and this release reads backup/1`
   )
 }

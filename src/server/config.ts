@@ -3,8 +3,7 @@
  * error names the option, or the file and the field.
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
-import * as ParseResult from "effect/ParseResult"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { defaultMaxValueBytes } from "../cluster/contract/api.js"
 import { repeatsField } from "../cluster/http/json.js"
@@ -15,8 +14,8 @@ import { problemOfKeys } from "../cluster/input/signingKeys.js"
 import { weaknessOf } from "../core/internal/exposure.js"
 import type { NodeId } from "../core/NodeId.js"
 import { isNodeId } from "../core/NodeId.js"
-import * as Sides from "../edition/Sides.js"
 import type { Address } from "../network/Network.js"
+import * as OldParseResult from "../old/ParseResult.js"
 
 /** The algorithms that a node can run. */
 export const algorithms = ["raft", "multi-paxos", "pbft"] as const
@@ -64,20 +63,23 @@ export interface NodeConfig extends PemFiles {
   readonly pagedImageBytes?: number | undefined
 }
 
-const bounded = (min: number, max: number) => Schema.optional(Schema.Int.pipe(Schema.between(min, max)))
+const bounded = (min: number, max: number) =>
+  Schema.optional(Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: min, maximum: max }))))
 
 /** The configuration file: JSON, with these optional fields and no others. */
 const File = Schema.Struct({
-  cluster: Schema.optional(Schema.String.pipe(Schema.minLength(1), Schema.maxLength(255))),
+  cluster: Schema.optional(
+    Schema.String.pipe(Schema.check(Schema.isMinLength(1)), Schema.check(Schema.isMaxLength(255)))
+  ),
   id: Schema.optional(Schema.String),
   listen: Schema.optional(Schema.String),
-  peers: Schema.optional(Schema.Record({ key: Schema.String, value: Schema.String })),
+  peers: Schema.optional(Schema.Record(Schema.String, Schema.String)),
   http: Schema.optional(Schema.String),
   data: Schema.optional(Schema.String),
   join: Schema.optional(Schema.Boolean),
   algorithm: Schema.optional(Schema.String),
   store: Schema.optional(Schema.String),
-  secret: Schema.optional(Schema.String.pipe(Schema.maxLength(1024))),
+  secret: Schema.optional(Schema.String.pipe(Schema.check(Schema.isMaxLength(1024)))),
   tokensFile: Schema.optional(Schema.NonEmptyString),
   tlsCertFile: Schema.optional(Schema.NonEmptyString),
   tlsKeyFile: Schema.optional(Schema.NonEmptyString),
@@ -88,7 +90,7 @@ const File = Schema.Struct({
   memberKeyFile: Schema.optional(Schema.NonEmptyString),
   memberCaFile: Schema.optional(Schema.NonEmptyString),
   privateKey: Schema.optional(Schema.String),
-  publicKeys: Schema.optional(Schema.Record({ key: Schema.String, value: Schema.String })),
+  publicKeys: Schema.optional(Schema.Record(Schema.String, Schema.String)),
   electionTimeoutMillis: bounded(10, 600_000),
   heartbeatMillis: bounded(1, 200_000),
   timeoutMillis: bounded(1, 60_000),
@@ -126,16 +128,16 @@ export const parseFile = (name: string, text: string): Effect.Effect<ConfigFile,
       catch: (error) => new BadInput({ message: `${name}: ${syntax(text, String(error))}` })
     })
     const decoded = decodeFile(json)
-    if (Either.isRight(decoded)) {
-      if (!repeatsField(text, json)) return Sides.right(decoded)
+    if (Result.isSuccess(decoded)) {
+      if (!repeatsField(text, json)) return decoded.success
       return yield* new BadInput({ message: `${name}: has an object with two fields of the same name` })
     }
-    const issue = ParseResult.ArrayFormatter.formatIssueSync(Sides.left(decoded).issue)[0]
+    const issue = OldParseResult.ArrayFormatter.formatIssueSync(decoded.failure.issue)[0]
     const field = issue === undefined || issue.path.length === 0 ? "" : `${issue.path.join(".")}: `
     return yield* new BadInput({ message: `${name}: ${field}${issue?.message ?? "is not a configuration"}` })
   })
 
-const decodeFile = Schema.decodeUnknownEither(File, { onExcessProperty: "error" })
+const decodeFile = Schema.decodeUnknownResult(File, { onExcessProperty: "error" })
 
 /** Some messages of V8 have a position, and people need the line. */
 const syntax = (text: string, error: string): string => {

@@ -6,6 +6,8 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type { NotExecuted } from "../cluster/contract/api.js"
+import * as Microtask from "../fibers/Microtask.js"
+import * as ObservedLog from "../fibers/ObservedLog.js"
 import { briefly } from "../services/consensus/internal/replica/client/Reads.js"
 import type { KeyValueService } from "../services/key-value/KeyValue.js"
 import { notExecuted } from "./http/refusals.js"
@@ -33,11 +35,11 @@ export const make = (
     const confirm = Effect.suspend(() => removal() ?? read)
     const waiting = new Set<(refusal: NotExecuted) => void>()
     const check = Effect.suspend(() => waiting.size === 0 ? Effect.void : confirm).pipe(
-      Effect.catchAll((refusal) => Effect.sync(() => waiting.forEach((tell) => tell(refusal)))),
-      Effect.catchAllDefect((defect) => Effect.logError("the check of the open streams failed", defect))
+      Effect.catch((refusal) => Effect.sync(() => waiting.forEach((tell) => tell(refusal)))),
+      Effect.catchDefect((defect) => ObservedLog.error("the check of the open streams failed", defect))
     )
-    yield* Effect.forkScoped(Effect.forever(Effect.delay(check, checkMillis)))
-    const lost = Effect.async<NotExecuted>((resume) => {
+    yield* Microtask.forkScoped(Microtask.forever(Effect.delay(check, checkMillis)))
+    const lost = Microtask.callback<NotExecuted>((resume) => {
       const tell = (refusal: NotExecuted): void => {
         waiting.delete(tell)
         resume(Effect.succeed(refusal))

@@ -13,6 +13,8 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as ScopedRef from "effect/ScopedRef"
 import * as NodeId from "../core/NodeId.js"
+import * as Microtask from "../fibers/Microtask.js"
+import * as ObservedLog from "../fibers/ObservedLog.js"
 import * as Codec from "../network/Codec.js"
 import type { Endpoint, NetworkService } from "../network/Network.js"
 import { DiskMessage } from "../node/internal/identity/formats.js"
@@ -28,7 +30,7 @@ const Declared = Schema.Struct({ ...StoredIdentity.fields, algorithm: Schema.opt
 
 type Declared = typeof Declared.Type
 
-const decode = Schema.decodeUnknownOption(Schema.parseJson(Declared))
+const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Declared))
 
 /** Returns how another member differs from this one, as the end of a sentence about it. */
 const differenceOf = (own: Declared, other: Declared): string | undefined => {
@@ -113,7 +115,7 @@ export class Identity {
   /** Takes effect at once. If a crash loses the change, the member makes it again. */
   private change(change: Partial<StoredIdentity>): void {
     this.stored = { ...this.stored, ...change }
-    Queue.unsafeOffer(this.changes, {})
+    Queue.offerUnsafe(this.changes, {})
   }
 
   private of(node: NodeId.NodeId): Declared {
@@ -153,7 +155,7 @@ export class Identity {
     if (!this.passes(other, message, this.stored.isBlank === true && this.hasGreeted)) return false
     if (this.stored.isBlank === true && message._tag === "Welcome" && other.backup !== undefined) {
       // the backup is on the disk before any of its data; the next greeting gets another welcome
-      Queue.unsafeOffer(this.changes, { isBlank: undefined, backup: other.backup })
+      Queue.offerUnsafe(this.changes, { isBlank: undefined, backup: other.backup })
       return false
     }
     if (this.stored.store === undefined && other.store !== undefined && isWork(message)) {
@@ -189,7 +191,7 @@ export class Identity {
   /** Declares the identity. Until the Scope closes, each change is stored and declared. */
   declare(network: NetworkService): Effect.Effect<void, never, Scope.Scope> {
     const { folder, id } = this.config
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const joined = yield* ScopedRef.make<unknown>(() => undefined)
       const join = Effect.suspend(() => {
         const plain = Codec.fromSchema(Schema.Boolean)
@@ -198,18 +200,18 @@ export class Identity {
         // the network hosts this node, and the channel is free
         return Effect.map(Effect.orDie(network.join(options)), (endpoint) => this.endpoint = endpoint)
       })
-      const declare = Effect.zipRight(ScopedRef.set(joined, Effect.void), ScopedRef.set(joined, join))
+      const declare = Effect.andThen(ScopedRef.set(joined, Effect.void), ScopedRef.set(joined, join))
       const save = (change: Partial<StoredIdentity>, isRetry = false): Effect.Effect<unknown> =>
         Effect.suspend(() => folder.writeIdentity({ ...this.stored, ...change })).pipe(
           Effect.map(() => this.stored = { ...this.stored, ...change }),
-          Effect.catchAll((error) => {
-            const report = Effect.zipRight(Effect.logError(`${id}: ${error.message}; it keeps trying`), declare)
-            return Effect.zipRight(isRetry ? Effect.void : report, Effect.delay(save(change, true), lookMillis))
+          Effect.catch((error) => {
+            const report = Effect.andThen(ObservedLog.error(`${id}: ${error.message}; it keeps trying`), declare)
+            return Effect.andThen(isRetry ? Effect.void : report, Effect.delay(save(change, true), lookMillis))
           })
         )
       yield* declare
-      const next = Effect.flatMap(Queue.take(this.changes), (change) => Effect.zipRight(save(change), declare))
-      yield* Effect.forkScoped(Effect.forever(next))
+      const next = Effect.flatMap(Queue.take(this.changes), (change) => Effect.andThen(save(change), declare))
+      yield* Microtask.forkScoped(Microtask.forever(next))
     })
   }
 
@@ -256,7 +258,7 @@ export class Identity {
 
   /** Logs each difference once. Ends with the reason when this member differs from a majority of the voters. */
   outvoted(statusOf: Effect.Effect<Status>): Effect.Effect<string> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       let looks = new Map<string, number>()
       for (;;) {
         yield* Effect.sleep(lookMillis)
@@ -266,7 +268,7 @@ export class Identity {
         looks = new Map(groups.map(({ sentence }) => [sentence, (before.get(sentence) ?? 0) + 1]))
         for (const { sentence, size } of groups) {
           if (looks.get(sentence) !== confirmingLooks) continue
-          if (2 * size <= this.voters(status).length) yield* Effect.logError(`${this.config.id}: ${sentence}`)
+          if (2 * size <= this.voters(status).length) yield* ObservedLog.error(`${this.config.id}: ${sentence}`)
           else {
             return `${this.config.id} does not belong to this cluster: ${sentence}. Start it like the others. If its ` +
               "data do not fit, move its data folder away, and it gets theirs"
@@ -291,7 +293,11 @@ export const make = (
     const stored = found ?? { isBlank: true }
     if (found === undefined) yield* config.folder.writeIdentity(stored)
     // each write has all changes that have taken effect, and a welcome is repeated
-    const identity = new Identity(config, stored, yield* Queue.sliding<Partial<StoredIdentity>>(16))
+    const identity = new Identity(
+      config,
+      stored,
+      yield* Microtask.queue<Partial<StoredIdentity>>({ capacity: 16, strategy: "sliding" })
+    )
     yield* identity.declare(network)
     return identity
   })

@@ -9,6 +9,8 @@ import { consensusLayer } from "../cluster/internal/consensus.js"
 import { networkOf } from "../cluster/internal/foundation.js"
 import type { Plan } from "../cluster/internal/settings/plan.js"
 import type { InvalidSettings } from "../cluster/internal/settings/settings.js"
+import { buildFresh } from "../fibers/Instances.js"
+import * as Microtask from "../fibers/Microtask.js"
 import type { FaultControl } from "../network/FaultInjection.js"
 import * as FaultInjection from "../network/FaultInjection.js"
 import type { NetworkListenError, NetworkService } from "../network/Network.js"
@@ -54,7 +56,7 @@ export const makeFaulty = (
 ): Effect.Effect<Member & { readonly faults: FaultControl }, MemberError, Scope.Scope> =>
   Effect.gen(function*() {
     const network = yield* networkOf(planOf(config))
-    const context = yield* Effect.provideService(Layer.build(FaultInjection.layer()), Network.Network, network)
+    const context = yield* Effect.provideService(buildFresh(FaultInjection.layer()), Network.Network, network)
     const member = yield* start(config, Context.get(context, Network.Network))
     return { ...member, faults: Context.get(context, FaultInjection.FaultInjection) }
   })
@@ -104,7 +106,7 @@ export const assemble = <E>(
       Layer.provide(WatchedStorage.layer(failure)),
       Layer.provide(storage)
     )
-    const context = yield* Layer.build(store).pipe(
+    const context = yield* buildFresh(store).pipe(
       Effect.provideService(Network.Network, network),
       Effect.provideService(RemovalNotice, () => removal?.()),
       Effect.provideService(Restore, {
@@ -116,7 +118,7 @@ export const assemble = <E>(
     const { status } = service.replica
     if (config.algorithm !== "pbft") removal = yield* Removal.follow(service.replica, network)
     const outvoted = yield* Deferred.make<string>()
-    yield* Effect.forkScoped(Effect.intoDeferred(identity.outvoted(status), outvoted))
+    yield* Microtask.forkScoped(Deferred.into(identity.outvoted(status), outvoted))
     return {
       store: {
         ...service,
@@ -125,6 +127,6 @@ export const assemble = <E>(
       network,
       removal,
       failure,
-      outvoted: Deferred.await(outvoted)
+      outvoted: Microtask.awaitDeferred(outvoted)
     }
   })

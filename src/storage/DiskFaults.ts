@@ -23,6 +23,7 @@ import * as Random from "effect/Random"
 import * as Choice from "../core/Choice.js"
 import * as Rules from "../core/internal/faultSettings.js"
 import type { NodeId } from "../core/NodeId.js"
+import { settlingClock } from "../fibers/testClock.js"
 import { faultyJournal } from "./internal/faultyJournal.js"
 import { Storage, type StorageService } from "./Storage.js"
 import { StorageFailed } from "./StorageError.js"
@@ -110,7 +111,7 @@ export interface FaultControl {
  * @since 0.1.0
  * @category tags
  */
-export class DiskFaults extends Context.Tag("synod/DiskFaults")<DiskFaults, FaultControl>() {}
+export class DiskFaults extends Context.Service<DiskFaults, FaultControl>()("synod/DiskFaults") {}
 
 /**
  * Adds faults to the storage that it requires.
@@ -168,7 +169,7 @@ export const make = (
     Effect.suspend(() => {
       if (isSeeded || !isDrawn(faults)) return Effect.void
       isSeeded = true
-      return Effect.flatMap(Random.nextIntBetween(0, 2 ** 32), (seed) => {
+      return Effect.flatMap(Random.nextIntBetween(0, 2 ** 32, { halfOpen: true }), (seed) => {
         source = Choice.random(seed)
         for (const disk of disks.values()) disk.draw(source)
         return Effect.logInfo(Choice.seedLine("DiskFaults", seed))
@@ -184,9 +185,13 @@ export const make = (
         return Effect.fail(failure)
       }
       return Effect.gen(function*() {
-        const clock = yield* Effect.clock
+        const clock = yield* settlingClock
         const below = yield* storage.open(options)
-        return yield* faultyJournal(below, disk, (millis) => Clock.sleep(millis).pipe(Effect.withClock(clock)))
+        return yield* faultyJournal(
+          below,
+          disk,
+          (millis) => Effect.sleep(millis).pipe(Effect.provideService(Clock.Clock, clock))
+        )
       })
     })
 

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import type { Choice } from "../core/Choice.js"
 import type { NodeId } from "../core/NodeId.js"
+import * as Microtask from "../fibers/Microtask.js"
 import { bounded, joined } from "./internal/Checkpoint.js"
 import { frameBytes } from "./internal/Format.js"
 import { limitsOf } from "./internal/limits.js"
@@ -269,7 +270,7 @@ class MemoryJournal implements OpenDisk {
       },
       unsafeAppend: (frame, done) => this.append(frame, done),
       append: (frame) =>
-        Effect.async((resume) => {
+        Microtask.callback((resume) => {
           this.append(frame, (error) => resume(error === undefined ? Effect.void : Effect.fail(error)))
         }),
       checkpoint: (bytes, upTo) => Effect.suspend(() => this.checkpoint(bytes, upTo)),
@@ -372,8 +373,8 @@ class MemoryJournal implements OpenDisk {
     }
     const replacing = Effect.suspend(() => this.replace(copy, upTo))
     if (upTo <= this.durable) return replacing
-    return Effect.zipRight(
-      Effect.async<void>((resume) => {
+    return Effect.andThen(
+      Microtask.callback<void>((resume) => {
         this.waiters.push({ upTo, done: () => resume(Effect.void) })
         this.wake() // Effect may have run other fibers in between
       }),

@@ -39,8 +39,8 @@
  *
  * @since 0.1.0
  */
+import type { ConfigError } from "effect/Config"
 import * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -59,7 +59,7 @@ export type { Frame, Journal, Limits, OpenOptions, Recovered, Stats, StorageServ
  * @since 0.1.0
  * @category tags
  */
-export class Storage extends Context.Tag("synod/Storage")<Storage, StorageService>() {}
+export class Storage extends Context.Service<Storage, StorageService>()("synod/Storage") {}
 
 /** @since 0.1.0 */
 export type { FileOptions } from "./internal/types.js"
@@ -95,8 +95,8 @@ export const layerFile = (options: FileOptions): Layer.Layer<Storage> =>
  * @since 0.2.0
  * @category layers
  */
-export const layerFileConfig = (options: Config.Config.Wrap<FileOptions>): Layer.Layer<Storage, ConfigError> =>
-  Layer.unwrapEffect(Effect.map(Config.unwrap(options), layerFile))
+export const layerFileConfig = (options: Config.Wrap<FileOptions>): Layer.Layer<Storage, ConfigError> =>
+  Layer.unwrap(Effect.map(Config.unwrap(options), layerFile))
 
 /**
  * Keeps journals in memory. They survive when they are closed and opened again, as long as the layer exists.

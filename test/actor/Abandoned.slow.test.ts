@@ -1,14 +1,16 @@
 /** Work that nobody waits for takes no room in a mailbox or a stash, and no memory. */
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Schema from "effect/Schema"
+import * as FastCheck from "fast-check"
 import * as Actor from "synod/actor/Actor"
 import { ask, tell, unsafeTell } from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Cell } from "synod/actor/internal/Cell"
 import * as Mailbox from "synod/actor/Mailbox"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { isDone, local, pass, settle } from "./instances.js"
 
@@ -20,7 +22,7 @@ class Block extends Actor.Message("Block") {}
 /** An actor that stashes queries until it is ready. `Block` occupies it until the latch opens. */
 const gate = (mailbox: Mailbox.Mailbox) =>
   Effect.gen(function*() {
-    const latch = yield* Effect.makeLatch()
+    const latch = yield* Latch.make()
     const served: Array<number> = []
     const behavior = Actor.make("gate", { messages: [Query, Owed, Ready, Block], initial: () => false }).on((self) => ({
       Query: (isReady, query) => {
@@ -40,8 +42,8 @@ describe("law 59: abandoned work frees its capacity", () => {
   it.effect("a sender that waits for a stash of expired asks enters when they expire", () =>
     Effect.gen(function*() {
       const { ref } = yield* gate(Mailbox.bounded(3))
-      for (const n of [1, 2, 3]) yield* Effect.zipRight(Effect.fork(ask(ref, new Query({ n }))), settle)
-      const ready = yield* Effect.fork(tell(ref, new Ready()))
+      for (const n of [1, 2, 3]) yield* Effect.andThen(Effect.forkChild(ask(ref, new Query({ n }))), settle)
+      const ready = yield* Effect.forkChild(tell(ref, new Ready()))
       yield* pass("4999 millis")
       expect(yield* isDone(ready)).toBe(false)
       yield* pass("1 millis")
@@ -50,7 +52,7 @@ describe("law 59: abandoned work frees its capacity", () => {
     }).pipe(local))
 
   const step = FastCheck.oneof(FastCheck.constantFrom("ask", "ask", "wait" as const), FastCheck.nat(20))
-  it.effect.prop(
+  property.effect(
     "an ask finds room exactly if fewer askers wait than the capacity, wherever their requests are",
     [FastCheck.array(step, { minLength: 10, maxLength: 30 }), FastCheck.nat(30), FastCheck.boolean()],
     ([steps, blockAt, dropsOldest]) =>
@@ -60,7 +62,7 @@ describe("law 59: abandoned work frees its capacity", () => {
           Mailbox.bounded(capacity, dropsOldest ? "drop-oldest" : "fail")
         )
         let waiting: Array<
-          { n: number; until: number; isStashed: boolean; fiber: Fiber.RuntimeFiber<unknown, unknown> }
+          { n: number; until: number; isStashed: boolean; fiber: Fiber.Fiber<unknown, unknown> }
         > = []
         let [now, isBlocked] = [0, false]
         for (const [n, step] of steps.entries()) {
@@ -69,7 +71,7 @@ describe("law 59: abandoned work frees its capacity", () => {
           }
           yield* settle
           if (step === "ask") {
-            const fiber = yield* Effect.fork(ask(ref, new Query({ n }), { timeout: 1_000 * (1 + n % 3) }))
+            const fiber = yield* Effect.forkChild(ask(ref, new Query({ n }), { timeout: 1_000 * (1 + n % 3) }))
             const oldest = waiting.find(({ isStashed }) => !isStashed)
             if (waiting.length === capacity && dropsOldest) waiting = waiting.filter((other) => other !== oldest)
             if (waiting.length < capacity) waiting.push({ n, fiber, until: now + 1 + n % 3, isStashed: !isBlocked })
@@ -98,10 +100,10 @@ describe("law 59: abandoned work frees its capacity", () => {
     Effect.gen(function*() {
       const { cell, latch, ref } = yield* gate(Mailbox.bounded(1))
       const abandon = (effect: Effect.Effect<unknown, unknown>) =>
-        Effect.replicateEffect(Effect.flatMap(Effect.zipLeft(Effect.fork(effect), settle), Fiber.interrupt), 20)
+        Effect.replicateEffect(Effect.flatMap(Effect.tap(Effect.forkChild(effect), settle), Fiber.interrupt), 20)
       yield* abandon(Effect.suspend(() => ask(ref, new Owed(), { timeout: Infinity })))
       expect(cell.more.owed.size).toBe(0)
-      yield* Effect.replicateEffect(Effect.zipRight(tell(ref, new Block()), settle), 2)
+      yield* Effect.replicateEffect(Effect.andThen(tell(ref, new Block()), settle), 2)
       yield* abandon(tell(ref, new Ready()))
       expect(cell.more.senders.length).toBeLessThanOrEqual(1)
       yield* latch.open

@@ -1,6 +1,5 @@
 /** Refs, listings, routers, topics and streams between nodes, with faults. */
 import { describe, expect, it } from "@effect/vitest"
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -45,7 +44,7 @@ const paths = (node: System) => node.receptionist.unsafeFind(diaries).map(({ add
 const lossy = { loss: 0.2, duplication: 0.2, reordering: { probability: 0.2, within: 300 } }
 
 describe("refs", () => {
-  it.scoped("law 61: a ref prints as its address, on every node and in every way", () =>
+  it.effect("law 61: a ref prints as its address, on every node and in every way", () =>
     Effect.gen(function*() {
       const { here, there } = yield* cluster()
       const ref = yield* here.spawn(diary([]), { name: "x" })
@@ -58,12 +57,12 @@ describe("refs", () => {
       }
     }))
 
-  it.scoped("law 62: an address decodes to one object, also after its actor has terminated", () =>
+  it.effect("law 62: an address decodes to one object, also after its actor has terminated", () =>
     Effect.gen(function*() {
       const { here, there } = yield* cluster()
       const ref = yield* here.spawn(diary([]))
-      const text = yield* on(here)(Schema.encode(ActorRef.schema<Note>())(ref))
-      const decoded = Schema.decode(ActorRef.schema<Note>())(text)
+      const text = yield* on(here)(Schema.encodeEffect(ActorRef.schema<Note>())(ref))
+      const decoded = Schema.decodeEffect(ActorRef.schema<Note>())(text)
       yield* here.stop(ref)
       expect(yield* on(here)(decoded)).toBe(ref)
       expect(yield* on(there)(decoded)).toBe(yield* on(there)(decoded))
@@ -71,7 +70,7 @@ describe("refs", () => {
 })
 
 describe("listings", () => {
-  it.scoped("law 63: the bytes of a registration do not grow with the size of its listing", () =>
+  it.effect("law 63: the bytes of a registration do not grow with the size of its listing", () =>
     Effect.gen(function*() {
       const { bytesOf, here, there } = yield* cluster()
       const first = yield* bytesOf(enrol(here))
@@ -81,7 +80,7 @@ describe("listings", () => {
       expect(paths(there)).toEqual(paths(here))
     }))
 
-  it.scoped.each(seedsTo(3))(
+  it.effect.each(seedsTo(3))(
     "law 49: more changes than a window converge over a lossy network (seed %i)",
     (seed) =>
       Effect.gen(function*() {
@@ -102,7 +101,7 @@ describe("listings", () => {
 describe("routers", () => {
   const counters = Receptionist.key("counters", counter())
   let keys = 0
-  it.scoped.each(["round-robin", "random", { hash: () => String(keys++) }] as const)(
+  it.effect.each(["round-robin", "random", { hash: () => String(keys++) }] as const)(
     "law 64: a group router prefers routees that it can reach, and reports it if it can reach no routee (%#)",
     (strategy) =>
       Effect.gen(function*() {
@@ -129,7 +128,7 @@ describe("routers", () => {
       })
   )
 
-  it.scoped("law 50: in a large pool, only the keys of a routee that stops move", () =>
+  it.effect("law 50: in a large pool, only the keys of a routee that stops move", () =>
     Effect.gen(function*() {
       class Who extends Actor.Request("Who", { payload: { key: Schema.String }, success: ActorRef.schema<never>() }) {}
       const behavior = Actor.make("who", { messages: [Who], initial: () => 0 }).on((self) => ({
@@ -147,14 +146,14 @@ describe("routers", () => {
 
 describe("topics", () => {
   const news = Topic.make("news", [Note])
-  it.scoped("law 67: a message crosses the network once for all subscribers of a node, and not without any", () =>
+  it.effect("law 67: a message crosses the network once for all subscribers of a node, and not without any", () =>
     Effect.gen(function*() {
       const { bytesOf, here, there } = yield* cluster()
       const notes: Array<string> = []
       const scope = yield* Scope.make()
       const refs = yield* Effect.replicateEffect(there.spawn(diary(notes)), 10)
       const subscribe = Effect.forEach([...refs, ...refs], (ref) => Topic.subscribe(news, ref), { concurrency: 5 })
-      yield* on(there)(Scope.extend(subscribe, scope))
+      yield* on(there)(Scope.provide(subscribe, scope))
       yield* settle
       const publish = bytesOf(on(here)(Topic.publish(news, new Note({ text: "x".repeat(10_000) }))))
       expect(yield* publish).toBeLessThan(20_000)
@@ -169,7 +168,7 @@ describe("topics", () => {
       expect(yield* there.stats).toMatchObject({ deadLetters: 0 })
     }))
 
-  it.scoped("subscriptions outlast a partition", () =>
+  it.effect("subscriptions outlast a partition", () =>
     Effect.gen(function*() {
       const { control, here, there } = yield* cluster()
       const notes: Array<string> = []
@@ -191,7 +190,7 @@ describe("stream answers", () => {
       Actor.make("numbers", { messages: [Numbers], initial: () => 0 }).on({ Numbers: (n) => Actor.reply(stream, n) })
     )
 
-  it.scoped.each(seedsTo(3))(
+  it.effect.each(seedsTo(3))(
     "law 66: a lossy network loses, repeats and reorders no element (seed %i)",
     (seed) =>
       Effect.gen(function*() {
@@ -201,19 +200,19 @@ describe("stream answers", () => {
           Stream.tap((n) => n === 1 ? control.setFaults(lossy) : Effect.void),
           Stream.runCollect
         )
-        expect(Chunk.toArray(yield* going(read, 500))).toEqual(Array.from({ length: 600 }, (_, i) => i + 1))
+        expect(yield* going(read, 500)).toEqual(Array.from({ length: 600 }, (_, i) => i + 1))
         yield* control.setFaults({})
         yield* Effect.replicateEffect(pass("1 second"), 3)
         expect([yield* here.tree, (yield* there.tree)[0]!.children]).toEqual([[], []])
       })
   )
 
-  it.scoped("a silent stream stays open; when the nodes lose each other, the reader fails and the stream is released", () =>
+  it.effect("a silent stream stays open; when the nodes lose each other, the reader fails and the stream is released", () =>
     Effect.gen(function*() {
       const { control, here, there } = yield* cluster()
       let isReleased = false
       const ref = sent(yield* serve(there, Stream.ensuring(Stream.never, Effect.sync(() => isReleased = true))), here)
-      const reader = yield* Effect.fork(Stream.runDrain(ActorRef.stream(ref, new Numbers())))
+      const reader = yield* Effect.forkChild(Stream.runDrain(ActorRef.stream(ref, new Numbers())))
       yield* Effect.replicateEffect(pass("1 second"), 70)
       expect(isReleased).toBe(false)
       yield* control.isolate(a)

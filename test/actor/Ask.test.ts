@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -53,7 +53,7 @@ const oracle = ({ latch = Effect.void, later = [], onNever = Effect.void }: Opti
       return n + 1
     },
     Count: (n) => Actor.reply(n, n + 1),
-    Refuse: (_, { plain }) => plain ? Effect.fail("no") : Effect.zipRight(Effect.yieldNow(), Effect.fail("no")),
+    Refuse: (_, { plain }) => plain ? Effect.fail("no") : Effect.andThen(Effect.yieldNow, Effect.fail("no")),
     Crash: (): Actor.Reply<number, number> => {
       throw new Error("crashed")
     },
@@ -85,13 +85,13 @@ const retained = (ref: ActorRef.ActorRef<never>) => {
 
 const tagOf = <A, E extends { readonly _tag: string }>(exit: Exit.Exit<A, E | string>): string => {
   if (Exit.isSuccess(exit)) return "answer"
-  const failure = Cause.failureOption(exit.cause)
-  if (failure._tag === "None") return Cause.isInterrupted(exit.cause) ? "interrupted" : "defect"
+  const failure = Cause.findErrorOption(exit.cause)
+  if (failure._tag === "None") return Cause.hasInterrupts(exit.cause) ? "interrupted" : "defect"
   return typeof failure.value === "string" ? "declared" : failure.value._tag
 }
 
 describe("ask", () => {
-  it.scoped("law 34: each ask ends in exactly one of: answer, declared failure, ActorTerminated, AskTimeout, MailboxFull", () =>
+  it.effect("law 34: each ask ends in exactly one of: answer, declared failure, ActorTerminated, AskTimeout, MailboxFull", () =>
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle({ latch: Effect.never }), {
         supervision: Supervision.resume,
@@ -106,23 +106,23 @@ describe("ask", () => {
       expect(yield* ActorRef.ask(ref, new Count())).toBe(1)
       ActorRef.unsafeTell(ref, new Hold())
       yield* settle
-      const asking = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Count(), { timeout: "2 seconds" })))
+      const asking = yield* Effect.forkChild(Effect.exit(ActorRef.ask(ref, new Count(), { timeout: "2 seconds" })))
       yield* settle
       const full = yield* Effect.flip(ActorRef.ask(ref, new Count()))
       expect(full._tag === "MailboxFull" && [full.capacity, full.address]).toEqual([1, ref.address])
       yield* adjust("1999 millis")
-      expect(asking.unsafePoll()).toBeNull()
+      expect(asking.pollUnsafe()).toBeUndefined()
       yield* adjust("1 millis")
       expect(tagOf(yield* Fiber.join(asking))).toBe("AskTimeout")
     })))
 
-  it.scoped("law 34: an ask ends after 5 seconds by default, and each ask has its own timeout", () =>
+  it.effect("law 34: an ask ends after 5 seconds by default, and each ask has its own timeout", () =>
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle({ latch: Effect.never }), { shutdown: 0 })
       ActorRef.unsafeTell(ref, new Hold())
       const ended: Array<string> = []
-      const ask = (name: string, timeout?: Duration.DurationInput) =>
-        Effect.fork(Effect.ensuring(
+      const ask = (name: string, timeout?: Duration.Input) =>
+        Effect.forkChild(Effect.ensuring(
           Effect.exit(ActorRef.ask(ref, new Count(), timeout === undefined ? {} : { timeout })),
           Effect.sync(() => ended.push(name))
         ))
@@ -149,7 +149,7 @@ describe("ask", () => {
       expect(retained(ref).waiting).toBe(0)
     })))
 
-  it.scoped("law 34: asks of a terminated actor, of one that fails to start, and of one that restarts all end", () =>
+  it.effect("law 34: asks of a terminated actor, of one that fails to start, and of one that restarts all end", () =>
     local(Effect.gen(function*() {
       const dead = yield* ActorSystem.spawn(oracle())
       yield* ActorSystem.stop(dead)
@@ -158,18 +158,18 @@ describe("ask", () => {
 
       const handle = yield* Deferred.make<ActorRef.ActorRef<Count>>()
       const gate = yield* Deferred.make<void>()
-      const spawning = yield* Effect.fork(Effect.exit(ActorSystem.spawn(
+      const spawning = yield* Effect.forkChild(Effect.exit(ActorSystem.spawn(
         Actor.make("unborn", {
           messages: [Count],
           initial: (self: Self<Count>) =>
-            Effect.zipRight(
-              Effect.zipRight(Deferred.succeed(handle, self.ref), Deferred.await(gate)),
+            Effect.andThen(
+              Effect.andThen(Deferred.succeed(handle, self.ref), Deferred.await(gate)),
               Effect.as(Effect.fail("not today"), 0)
             )
         }).on({ Count: (n) => Actor.reply(n, n) })
       )))
       const unborn = yield* Deferred.await(handle)
-      const asking = yield* Effect.fork(Effect.exit(ActorRef.ask(unborn, new Count())))
+      const asking = yield* Effect.forkChild(Effect.exit(ActorRef.ask(unborn, new Count())))
       yield* settle
       yield* Deferred.succeed(gate, undefined)
       expect(tagOf(yield* Fiber.join(asking))).toBe("ActorTerminated")
@@ -184,7 +184,7 @@ describe("ask", () => {
       expect(exits.map(tagOf)).toEqual(["answer", "ActorTerminated", "answer"])
     })))
 
-  it.scoped("law 34: the asker immediately receives the cause of a crash", () =>
+  it.effect("law 34: the asker immediately receives the cause of a crash", () =>
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle())
       const error = yield* Effect.flip(ActorRef.ask(ref, new Crash()))
@@ -193,12 +193,14 @@ describe("ask", () => {
       expect(Cause.squash(error.reason.cause)).toEqual(new Error("crashed"))
     })))
 
-  it.scoped("law 35: a late answer is dropped, and nothing of the ask remains in memory", () =>
+  it.effect("law 35: a late answer is dropped, and nothing of the ask remains in memory", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const later: Array<Later> = []
       const ref = yield* ActorSystem.spawn(oracle({ later }))
-      const asking = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Later({ n: 1 }), { timeout: "1 second" })))
+      const asking = yield* Effect.forkChild(
+        Effect.exit(ActorRef.ask(ref, new Later({ n: 1 }), { timeout: "1 second" }))
+      )
       yield* settle
       expect(retained(ref)).toMatchObject({ waiting: 1, owed: 1 })
       yield* adjust("1 second")
@@ -211,31 +213,31 @@ describe("ask", () => {
       expect(retained(ref)).toMatchObject({ waiting: 0, owed: 0 })
     })))
 
-  it.scoped("law 35: if a request is asked again after its timeout, the next answer answers it", () =>
+  it.effect("law 35: if a request is asked again after its timeout, the next answer answers it", () =>
     local(Effect.gen(function*() {
       const later: Array<Later> = []
       const ref = yield* ActorSystem.spawn(oracle({ later }))
       const request = new Later({ n: 1 })
-      const first = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, request, { timeout: "1 second" })))
+      const first = yield* Effect.forkChild(Effect.exit(ActorRef.ask(ref, request, { timeout: "1 second" })))
       yield* settle
       yield* adjust("1 second")
       expect(tagOf(yield* Fiber.join(first))).toBe("AskTimeout")
-      const second = yield* Effect.fork(ActorRef.ask(ref, request, { timeout: "1 second" }))
+      const second = yield* Effect.forkChild(ActorRef.ask(ref, request, { timeout: "1 second" }))
       yield* settle
       yield* ActorRef.tell(ref, new Release({ value: 5 }))
       yield* settle
       expect(yield* Fiber.join(second)).toBe(5)
     })))
 
-  it.scoped("law 36: an interrupted ask that still waits is never handled, and later messages are", () =>
+  it.effect("law 36: an interrupted ask that still waits is never handled, and later messages are", () =>
     local(Effect.gen(function*() {
       const latch = yield* Deferred.make<void>()
       const later: Array<Later> = []
       const ref = yield* ActorSystem.spawn(oracle({ latch: Deferred.await(latch), later }))
       ActorRef.unsafeTell(ref, new Hold())
       yield* settle
-      const asking = yield* Effect.fork(ActorRef.ask(ref, new Later({ n: 1 })))
-      const behind = yield* Effect.fork(ActorRef.ask(ref, new Count()))
+      const asking = yield* Effect.forkChild(ActorRef.ask(ref, new Later({ n: 1 })))
+      const behind = yield* Effect.forkChild(ActorRef.ask(ref, new Count()))
       yield* settle
       yield* Fiber.interrupt(asking)
       yield* Deferred.succeed(latch, undefined)
@@ -244,14 +246,14 @@ describe("ask", () => {
       expect(retained(ref)).toMatchObject({ waiting: 0, owed: 0 })
     })))
 
-  it.scoped("law 36: an ask is also withdrawn if it loses a race or an outer timeout expires", () =>
+  it.effect("law 36: an ask is also withdrawn if it loses a race or an outer timeout expires", () =>
     local(Effect.gen(function*() {
       const latch = yield* Deferred.make<void>()
       const later: Array<Later> = []
       const ref = yield* ActorSystem.spawn(oracle({ latch: Deferred.await(latch), later }))
       ActorRef.unsafeTell(ref, new Hold())
       yield* settle
-      const around = yield* Effect.fork(Effect.timeoutOption(ActorRef.ask(ref, new Later({ n: 1 })), "1 second"))
+      const around = yield* Effect.forkChild(Effect.timeoutOption(ActorRef.ask(ref, new Later({ n: 1 })), "1 second"))
       yield* settle
       const lost = yield* Effect.race(ActorRef.ask(ref, new Later({ n: 2 })), Effect.as(settle, "other"))
       yield* adjust("1 second")
@@ -261,7 +263,7 @@ describe("ask", () => {
       expect(later).toEqual([])
     })))
 
-  it.scoped("law 36: if an ask is interrupted while its handler runs, the handler completes and the state stays consistent", () =>
+  it.effect("law 36: if an ask is interrupted while its handler runs, the handler completes and the state stays consistent", () =>
     local(Effect.gen(function*() {
       class Add extends Actor.Request("Add", { success: Schema.Int }) {}
       const latch = yield* Deferred.make<void>()
@@ -274,7 +276,7 @@ describe("ask", () => {
             )
         })
       )
-      const asking = yield* Effect.fork(ActorRef.ask(ref, new Add()))
+      const asking = yield* Effect.forkChild(ActorRef.ask(ref, new Add()))
       yield* settle
       yield* Fiber.interrupt(asking)
       yield* settle
@@ -284,30 +286,30 @@ describe("ask", () => {
       expect(retained(ref)).toMatchObject({ waiting: 0, owed: 0 })
     })))
 
-  it.scoped("law 36: an ask in an uninterruptible region is answered before the interruption takes effect", () =>
+  it.effect("law 36: an ask in an uninterruptible region is answered before the interruption takes effect", () =>
     local(Effect.gen(function*() {
       const latch = yield* Deferred.make<void>()
       const ref = yield* ActorSystem.spawn(oracle({ latch: Deferred.await(latch) }))
       ActorRef.unsafeTell(ref, new Hold())
       yield* settle
       const answers: Array<number> = []
-      const asking = yield* Effect.fork(Effect.uninterruptible(
+      const asking = yield* Effect.forkChild(Effect.uninterruptible(
         Effect.tap(ActorRef.ask(ref, new Count()), (answer) => Effect.sync(() => answers.push(answer)))
       ))
       yield* settle
-      const interrupting = yield* Effect.fork(Fiber.interrupt(asking))
+      const interrupting = yield* Effect.forkChild(Fiber.interrupt(asking))
       yield* settle
-      expect(asking.unsafePoll()).toBeNull()
+      expect(asking.pollUnsafe()).toBeUndefined()
       yield* Deferred.succeed(latch, undefined)
       yield* Fiber.join(interrupting)
       expect(answers).toEqual([1])
     })))
 
-  it.scoped("an ask in a finalizer of an interrupted fiber is answered", () =>
+  it.effect("an ask in a finalizer of an interrupted fiber is answered", () =>
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle())
       const answers: Array<number> = []
-      const fiber = yield* Effect.fork(
+      const fiber = yield* Effect.forkChild(
         Effect.onInterrupt(
           Effect.never,
           () => Effect.map(Effect.orDie(ActorRef.ask(ref, new Count())), (answer) => answers.push(answer))
@@ -318,13 +320,13 @@ describe("ask", () => {
       expect(answers).toEqual([0])
     })))
 
-  it.scoped("law 37: of two answers to one request the first counts, and the second is reported", () =>
+  it.effect("law 37: of two answers to one request the first counts, and the second is reported", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const later: Array<Later> = []
       const ref = yield* ActorSystem.spawn(oracle({ later }))
       const request = new Later({ n: 3 })
-      const asking = yield* Effect.fork(ActorRef.ask(ref, request))
+      const asking = yield* Effect.forkChild(ActorRef.ask(ref, request))
       yield* settle
       later.push(request)
       yield* ActorRef.tell(ref, new Release({ value: 1 }))
@@ -334,7 +336,7 @@ describe("ask", () => {
       expect(letters).toEqual([{ to: ref.address, message: request, reason: "answered-twice" }])
     })))
 
-  it.scoped("law 37: an answer by `self.reply` counts before the result of the handler", () =>
+  it.effect("law 37: an answer by `self.reply` counts before the result of the handler", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const ref = yield* ActorSystem.spawn(
@@ -351,16 +353,16 @@ describe("ask", () => {
       expect(letters.map(({ message, reason }) => [message, reason])).toEqual([[request, "answered-twice"]])
     })))
 
-  it.scoped("law 38: when an actor stops, its waiting, running and unanswered asks end with ActorTerminated", () =>
+  it.effect("law 38: when an actor stops, its waiting, running and unanswered asks end with ActorTerminated", () =>
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle(), { shutdown: "1 second" })
-      const owed = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Later({ n: 0 }))))
+      const owed = yield* Effect.forkChild(Effect.exit(ActorRef.ask(ref, new Later({ n: 0 }))))
       yield* settle
-      const running = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Never())))
+      const running = yield* Effect.forkChild(Effect.exit(ActorRef.ask(ref, new Never())))
       yield* settle
-      const waiting = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Count())))
+      const waiting = yield* Effect.forkChild(Effect.exit(ActorRef.ask(ref, new Count())))
       yield* settle
-      const stopping = yield* Effect.fork(ActorSystem.stop(ref))
+      const stopping = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* settle
       yield* adjust("1 second")
       yield* Fiber.join(stopping)
@@ -373,14 +375,14 @@ describe("ask", () => {
     Effect.gen(function*() {
       const asking = yield* Effect.scoped(local(Effect.gen(function*() {
         const ref = yield* ActorSystem.spawn(oracle())
-        const asking = yield* Effect.forkDaemon(Effect.exit(ActorRef.ask(ref, new Later({ n: 0 }))))
+        const asking = yield* Effect.forkDetach(Effect.exit(ActorRef.ask(ref, new Later({ n: 0 }))))
         yield* settle
         return asking
       })))
       expect(tagOf(yield* Fiber.join(asking))).toBe("ActorTerminated")
     }))
 
-  it.scoped("law 39: an actor that asks itself gets the defect AskCycle with the chain, without waiting", () =>
+  it.effect("law 39: an actor that asks itself gets the defect AskCycle with the chain, without waiting", () =>
     local(Effect.gen(function*() {
       class Outer extends Actor.Request("Outer", { success: Schema.Int }) {}
       const ref = yield* ActorSystem.spawn(
@@ -398,7 +400,7 @@ describe("ask", () => {
       expect((defect as AskCycle).chain.map(({ path }) => path)).toEqual(["/narcissus", "/narcissus"])
     })))
 
-  it.scoped("law 39: if A asks B, B asks C, and C asks A, then C gets the chain; a chain without a cycle is answered", () =>
+  it.effect("law 39: if A asks B, B asks C, and C asks A, then C gets the chain; a chain without a cycle is answered", () =>
     local(Effect.gen(function*() {
       class Go extends Actor.Request("Go", { success: Schema.String }) {}
       const next = new Map<string, ActorRef.ActorRef<Go>>()
@@ -409,7 +411,7 @@ describe("ask", () => {
               const target = next.get(name)
               if (target === undefined) return Actor.reply("end", n)
               return ActorRef.ask(target, new Go()).pipe(
-                Effect.catchAllDefect((defect) =>
+                Effect.catchDefect((defect) =>
                   defect instanceof AskCycle
                     ? Effect.succeed(`${name}: ${defect.chain.map(({ path }) => path).join(" ")}`)
                     : Effect.die(defect)
@@ -431,18 +433,18 @@ describe("ask", () => {
       expect(yield* ActorRef.ask(a, new Go())).toBe("end")
     })))
 
-  it.scoped("law 40: many asks that are answered, rejected, timed out, interrupted or lost leave nothing in memory", () =>
+  it.effect("law 40: many asks that are answered, rejected, timed out, interrupted or lost leave nothing in memory", () =>
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle(), { supervision: Supervision.resume })
       let asked = 0
       const answered = Effect.suspend(() => ActorRef.ask(ref, new Count(), { timeout: 1_000 + asked++ % 3 }))
-      yield* Effect.repeatN(answered, scaled(2_000, 20_000) - 1)
+      yield* Effect.repeat(answered, { times: scaled(2_000, 20_000) - 1 })
       expect(asked).toBe(scaled(2_000, 20_000))
       for (let i = 0; i < 400; i++) {
         yield* Effect.exit(ActorRef.ask(ref, new Refuse({ plain: i % 2 === 0 })))
-        const lapsing = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Later({ n: i }), { timeout: 1 })))
-        yield* Effect.yieldNow()
-        const leaving = yield* Effect.fork(ActorRef.ask(ref, new Count()))
+        const lapsing = yield* Effect.forkChild(Effect.exit(ActorRef.ask(ref, new Later({ n: i }), { timeout: 1 })))
+        yield* Effect.yieldNow
+        const leaving = yield* Effect.forkChild(ActorRef.ask(ref, new Count()))
         yield* Fiber.interrupt(leaving)
         yield* adjust(1)
         expect(tagOf(yield* Fiber.join(lapsing))).toBe("AskTimeout")
@@ -451,7 +453,7 @@ describe("ask", () => {
       expect(retained(ref)).toMatchObject({ waiting: 0, owed: 0 })
     })))
 
-  it.scoped("law 40: asks with many different timeouts do not leave one list each", () =>
+  it.effect("law 40: asks with many different timeouts do not leave one list each", () =>
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle())
       for (let i = 0; i < 1_000; i++) yield* ActorRef.ask(ref, new Count(), { timeout: 10_000 + i })
@@ -459,7 +461,7 @@ describe("ask", () => {
       expect(retained(ref).lists).toBeLessThan(200)
     })))
 
-  it.scoped("a request that is told needs no answer, and its declared failure is not a crash", () =>
+  it.effect("a request that is told needs no answer, and its declared failure is not a crash", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const ref = yield* ActorSystem.spawn(oracle())
@@ -470,7 +472,7 @@ describe("ask", () => {
       expect(letters).toEqual([])
     })))
 
-  it.scoped("with `drop-oldest` an ask removes the oldest message, and a removed ask ends with MailboxFull", () =>
+  it.effect("with `drop-oldest` an ask removes the oldest message, and a removed ask ends with MailboxFull", () =>
     local(Effect.gen(function*() {
       const latch = yield* Deferred.make<void>()
       const ref = yield* ActorSystem.spawn(oracle({ latch: Deferred.await(latch) }), {
@@ -478,9 +480,9 @@ describe("ask", () => {
       })
       ActorRef.unsafeTell(ref, new Hold())
       yield* settle
-      const asks: Array<Fiber.RuntimeFiber<Exit.Exit<number, { readonly _tag: string }>>> = []
+      const asks: Array<Fiber.Fiber<Exit.Exit<number, { readonly _tag: string }>>> = []
       for (let i = 0; i < 4; i++) {
-        asks.push(yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Count()))))
+        asks.push(yield* Effect.forkChild(Effect.exit(ActorRef.ask(ref, new Count()))))
         yield* settle
       }
       yield* Deferred.succeed(latch, undefined)
@@ -488,7 +490,7 @@ describe("ask", () => {
       expect(exits.map(tagOf)).toEqual(["MailboxFull", "MailboxFull", "answer", "answer"])
     })))
 
-  it.scoped("tell and ask accept the ref as the first or as the last argument", () =>
+  it.effect("tell and ask accept the ref as the first or as the last argument", () =>
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle())
       yield* ActorRef.tell(new Hold())(ref)

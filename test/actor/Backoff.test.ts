@@ -21,11 +21,11 @@ it.effect.each(kinds.flatMap((kind) => [0, 8].map((seconds) => ({ kind, seconds 
         initial: (instance) =>
           instance === 1 ? Effect.succeed(0) : Clock.currentTimeMillis.pipe(
             Effect.map((now) => starts.push(now / 1_000)),
-            Effect.zipRight(Effect.sleep(seconds * 1_000)),
-            Effect.zipRight(Effect.fail("down"))
+            Effect.andThen(Effect.sleep(seconds * 1_000)),
+            Effect.andThen(Effect.fail("down"))
           )
       })
-      const backoff = Schedule.intersect(Schedule.exponential("4 seconds"), Schedule.recurs(4))
+      const backoff = Schedule.max([Schedule.exponential("4 seconds"), Schedule.recurs(4)])
       const ref = kind === "alone"
         ? yield* ActorSystem.spawn(behavior, { supervision: Supervision.restart({ backoff }) })
         : (yield* ActorSystem.spawnGroup(
@@ -33,7 +33,7 @@ it.effect.each(kinds.flatMap((kind) => [0, 8].map((seconds) => ({ kind, seconds 
         ))
           .children.a
       yield* tell(ref, crash())
-      const end = yield* Effect.fork(ActorSystem.await(ref))
+      const end = yield* Effect.forkChild(ActorSystem.await(ref))
       expect(yield* going(Effect.timeout(Fiber.join(end), "3 minutes"), 4_000)).toMatchObject({
         reason: { _tag: "Failed" }
       })

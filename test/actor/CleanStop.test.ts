@@ -23,7 +23,7 @@ const run = (seconds: number, program: Effect.Effect<unknown, unknown, ActorSyst
   Effect.gen(function*() {
     const lines: Array<string> = []
     const logger = Logger.make(({ message }) => lines.push(String(message).split(". ")[0]!))
-    const fiber = yield* Effect.fork(Effect.provide(local(program), Logger.replace(Logger.defaultLogger, logger)))
+    const fiber = yield* Effect.forkChild(Effect.provide(local(program), Logger.layer([logger])))
     for (let second = 0; second < seconds; second++) yield* pass("1 second")
     if (seconds > 0) expect(yield* isDone(fiber)).toBe(true)
     yield* Fiber.join(fiber)
@@ -151,7 +151,10 @@ describe("law 72: a closing system", () => {
 
   it.effect("ends on a TestClock that nobody moves", () =>
     Effect.gen(function*() {
-      const program = Effect.flatMap(spawn([], "a"), (ref) => Effect.repeatN(tell(ref, inASecond(Effect.void)), 2))
+      const program = Effect.flatMap(
+        spawn([], "a"),
+        (ref) => Effect.repeat(tell(ref, inASecond(Effect.void)), { times: 2 })
+      )
       expect(yield* run(0, program)).toEqual(["closing the actors of local has dropped 3 messages, first at /a"])
     }))
 })
@@ -177,7 +180,7 @@ describe("a finalizer that takes longer than `shutdown`", () => {
     Effect.gen(function*() {
       const journal: Array<string> = []
       yield* tell(yield* start(journal), crash())
-      yield* Effect.repeatN(pass("4 seconds"), 1)
+      yield* Effect.repeat(pass("4 seconds"), { times: 1 })
       expect(journal).toEqual(["+a.1", "-a.1", "+a.2"])
     }).pipe(local))
 
@@ -198,8 +201,8 @@ describe("a finalizer that takes longer than `shutdown`", () => {
   it.effect("law 44: does not keep the other finalizers from running", () =>
     Effect.gen(function*() {
       const journal: Array<string> = []
-      yield* Effect.fork(ActorSystem.stop(yield* ActorSystem.spawn(slow(journal))))
-      yield* Effect.repeatN(pass("4 seconds"), 1)
+      yield* Effect.forkChild(ActorSystem.stop(yield* ActorSystem.spawn(slow(journal))))
+      yield* Effect.repeat(pass("4 seconds"), { times: 1 })
       yield* settle
       expect(journal).toEqual(["+a.1", "-a.1"])
     }).pipe(local))

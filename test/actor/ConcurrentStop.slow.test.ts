@@ -17,7 +17,7 @@ const slow = () => {
   /** Returns the actors that end in each second of a stop. */
   const waves = (stop: Effect.Effect<void, never, ActorSystem.ActorSystem>) =>
     Effect.gen(function*() {
-      const fiber = yield* Effect.fork(stop)
+      const fiber = yield* Effect.forkChild(stop)
       const all: Array<string> = []
       while (!(yield* isDone(fiber))) {
         yield* Effect.replicateEffect(pass(0), 5)

@@ -1,12 +1,13 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import type * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Terminated } from "synod/actor/DeathWatch"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { crash, Do, listen, local, type Ref, Say, scribe, settle, type Words } from "./instances.js"
 
@@ -22,7 +23,7 @@ describe("death watch", () => {
     FastCheck.constantFrom("watch", "stop", "crash", "interrupt", "settle", "say" as const),
     { minLength: 1, maxLength: 14 }
   )
-  it.effect.prop(
+  property.effect(
     "law 27, law 28: exactly one Terminated for each watch, whatever the order of watch, stop, crash and interruption",
     [orders],
     ([orders]) =>
@@ -32,7 +33,7 @@ describe("death watch", () => {
         const target = yield* ActorSystem.spawn(scribe([], "t"), { name: "t" })
         for (const order of orders) {
           if (order === "watch") unsafeTell(watcher, watch(target))
-          else if (order === "stop") yield* Effect.forkDaemon(ActorSystem.stop(target))
+          else if (order === "stop") yield* Effect.forkDetach(ActorSystem.stop(target))
           else if (order === "crash") unsafeTell(target, crash())
           else if (order === "interrupt") unsafeTell(target, new Do({ step: () => Effect.interrupt }))
           else if (order === "say") unsafeTell(target, new Say({ word: "x" }))
@@ -66,7 +67,7 @@ describe("death watch", () => {
       const lastWords = new Do({ step: (n, self) => (unsafeTell(watcher, new Say({ word: "done" })), self.stop(), n) })
       yield* tell(watcher, new Do({ step: (n) => Effect.as(settle, n) })) // both messages wait behind it
       yield* tell(target, lastWords)
-      yield* Effect.repeatN(settle, 2)
+      yield* Effect.repeat(settle, { times: 2 })
       expect(notifications(journal)).toEqual(["done", "/t Stopped"])
     }).pipe(local))
 
@@ -109,7 +110,7 @@ describe("death watch", () => {
           return n
         })
       yield* tell(watcher, new Do({ step }))
-      yield* Effect.repeatN(settle, 3)
+      yield* Effect.repeat(settle, { times: 3 })
       expect(notifications(journal)).toEqual(["/t Stopped"])
     }).pipe(local))
 

@@ -30,8 +30,8 @@ const outcome = (
       )
     yield* ActorRef.tell(a, new Do({ step: (n) => Effect.as(Effect.sleep(1_000), n) }))
     yield* Effect.all([ActorRef.tell(a, crash()), ActorRef.tell(a, new Say({ word: "last" })), settle])
-    const stop = yield* Effect.fork(Effect.delay(ActorSystem.stop(ref), stopAt))
-    yield* Effect.repeatN(pass(500), 14)
+    const stop = yield* Effect.forkChild(Effect.delay(ActorSystem.stop(ref), stopAt))
+    yield* Effect.repeat(pass(500), { times: 14 })
     yield* Fiber.join(stop)
     return [
       ...journal.filter((line) => line.endsWith("last")).map(() => "handled"),

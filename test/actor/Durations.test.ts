@@ -1,4 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
@@ -9,7 +10,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Timers } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import { type Machine, machine } from "../edition/time/machine.js"
+import { type Machine, machine } from "../time/machine.js"
 import { settle } from "./support.js"
 
 const hour = 3_600_000
@@ -24,7 +25,7 @@ const on = <A, E>(
 ): Effect.Effect<A, E, Scope.Scope> =>
   Effect.suspend(() => {
     const made = machine()
-    return Effect.withClock(Effect.provide(use(made), ActorSystem.layerLocal()), made.clock)
+    return Effect.provideService(Effect.provide(use(made), ActorSystem.layerLocal()), Clock.Clock, made.clock)
   })
 
 const Silent = Actor.make("Silent", { messages: [Question], initial: () => 0 }).on({
@@ -57,43 +58,43 @@ const ticking = (arm: (timers: Timers<Tick>) => void) => {
 
 describe("durations of actors", () => {
   for (const [way, shift] of [["back", -hour], ["forward", hour]] as const) {
-    it.scoped(`an ask ends after its timeout if the clock is set ${way} meanwhile, and so does the next one`, () =>
+    it.effect(`an ask ends after its timeout if the clock is set ${way} meanwhile, and so does the next one`, () =>
       on(({ pass, setForward }) =>
         Effect.gen(function*() {
           const silent = yield* ActorSystem.spawn(Silent)
-          const ask = Effect.fork(Effect.flip(ActorRef.ask(silent, new Question(), { timeout: "1 second" })))
+          const ask = Effect.forkChild(Effect.flip(ActorRef.ask(silent, new Question(), { timeout: "1 second" })))
           const before = yield* ask
           yield* pass(500)
           yield* setForward(shift)
           const after = yield* ask
           yield* pass(499)
-          expect([before.unsafePoll(), after.unsafePoll()]).toEqual([null, null])
+          expect([before.pollUnsafe(), after.pollUnsafe()]).toEqual([undefined, undefined])
           yield* pass(1)
           expect((yield* Fiber.join(before))._tag).toBe("AskTimeout")
           yield* pass(499)
-          expect(after.unsafePoll()).toBe(null)
+          expect(after.pollUnsafe()).toBe(undefined)
           yield* pass(1)
           expect((yield* Fiber.join(after))._tag).toBe("AskTimeout")
         })
       ))
   }
 
-  it.scoped("too many crashes within the period stop an actor, whatever the clock is set to in between", () =>
+  it.effect("too many crashes within the period stop an actor, whatever the clock is set to in between", () =>
     on(({ pass, setForward }) =>
       Effect.gen(function*() {
         const supervision = Supervision.restart({ intensity: 2, period: "5 seconds" })
         const fragile = yield* ActorSystem.spawn(Fragile, { supervision })
-        const end = yield* Effect.fork(ActorSystem.await(fragile))
+        const end = yield* Effect.forkChild(ActorSystem.await(fragile))
         // slowly, so that there are never three crashes in a period
         for (let crash = 0; crash < 5; crash++) {
           yield* ActorRef.tell(fragile, new Crash())
           yield* pass("3 seconds")
           yield* setForward(-hour)
         }
-        expect(end.unsafePoll()).toBe(null)
+        expect(end.pollUnsafe()).toBe(undefined)
         yield* pass("1 minute")
         for (let crash = 0; crash < 3; crash++) {
-          expect(end.unsafePoll()).toBe(null)
+          expect(end.pollUnsafe()).toBe(undefined)
           yield* ActorRef.tell(fragile, new Crash())
           yield* settle
           yield* setForward(hour)
@@ -102,7 +103,7 @@ describe("durations of actors", () => {
       })
     ))
 
-  it.scoped("a timer with an interval of a month fires every month", () =>
+  it.effect("a timer with an interval of a month fires every month", () =>
     on(({ pass }) =>
       Effect.gen(function*() {
         const once = ticking((timers) => timers.once("bill", "30 days", new Tick()))
@@ -120,24 +121,25 @@ describe("durations of actors", () => {
       })
     ))
 
-  it.scoped("an ask with a timeout of a month ends after a month, one with an infinite timeout does not end, and one with timeout 0 ends immediately", () =>
+  it.effect("an ask with a timeout of a month ends after a month, one with an infinite timeout does not end, and one with timeout 0 ends immediately", () =>
     on(({ pass }) =>
       Effect.gen(function*() {
         const silent = yield* ActorSystem.spawn(Silent)
-        const ask = (timeout: number) => Effect.fork(Effect.flip(ActorRef.ask(silent, new Question(), { timeout })))
+        const ask = (timeout: number) =>
+          Effect.forkChild(Effect.flip(ActorRef.ask(silent, new Question(), { timeout })))
         const [month, endless, ...short] = yield* Effect.all([30 * 24 * hour, Infinity, 0, -1, NaN].map(ask))
         yield* pass(1)
         for (const ended of short) expect((yield* Fiber.join(ended))._tag).toBe("AskTimeout")
         yield* pass("29 days")
-        expect(month!.unsafePoll()).toBe(null)
+        expect(month!.pollUnsafe()).toBe(undefined)
         yield* pass("1 days")
         expect((yield* Fiber.join(month!))._tag).toBe("AskTimeout")
         yield* pass("1000 days")
-        expect(endless!.unsafePoll()).toBe(null)
+        expect(endless!.pollUnsafe()).toBe(undefined)
       })
     ))
 
-  it.scoped("a restart waits for its backoff, however long it is", () =>
+  it.effect("a restart waits for its backoff, however long it is", () =>
     on(({ pass }) =>
       Effect.gen(function*() {
         const supervision = Supervision.restart({ period: "1 hour", backoff: Schedule.spaced("40 days") })

@@ -26,7 +26,7 @@ const endless = {
   "a plain handler": (n: number) => n + 1,
   "an effect that succeeds at once": (n: number) => Effect.succeed(n + 1),
   "an effect that is run": (n: number) => Effect.sync(() => n + 1),
-  "an effect that yields": (n: number) => Effect.as(Effect.yieldNow(), n + 1),
+  "an effect that yields": (n: number) => Effect.as(Effect.yieldNow, n + 1),
   "an effect that awaits a promise": (n: number) => Effect.promise(() => Promise.resolve(n + 1))
 }
 
@@ -42,7 +42,7 @@ const looping = (step: (n: number) => number | Effect.Effect<number>) =>
 describe("fairness", () => {
   for (const [name, step] of Object.entries(endless)) {
     // a real setTimeout, because such a loop would starve it; the test does not measure real time
-    it.scoped(
+    it.effect(
       `law 58: timers and I/O run while an actor tells itself forever, with ${name}`,
       () =>
         local(Effect.gen(function*() {
@@ -52,8 +52,8 @@ describe("fairness", () => {
           )
           ActorRef.unsafeTell(ref, new Ping({ n: 0 }))
           for (let turn = 0; turn < 3; turn++) {
-            yield* Effect.async<void>((resume) => void setImmediate(() => resume(Effect.void)))
-            yield* Effect.async<void>((resume) => void setTimeout(() => resume(Effect.void), 1))
+            yield* Effect.callback<void>((resume) => void setImmediate(() => resume(Effect.void)))
+            yield* Effect.callback<void>((resume) => void setTimeout(() => resume(Effect.void), 1))
           }
           expect(yield* ActorRef.ask(other, new Get())).toBe(0)
           const before = yield* ActorRef.ask(ref, new Get())
@@ -67,7 +67,7 @@ describe("fairness", () => {
     )
   }
 
-  it.scoped.each(Object.entries(endless))(
+  it.effect.each(Object.entries(endless))(
     "law 58: no actor waits for more than one batch of another, with %s",
     ([, step]) => {
       const log: Array<string> = []
@@ -105,7 +105,7 @@ describe("fairness", () => {
     }
   )
 
-  it.scoped("a system uses only the Dispatcher from its context", () => {
+  it.effect("a system uses only the Dispatcher from its context", () => {
     const [soon, later]: [Array<() => void>, Array<() => void>] = [[], []]
     const turns: Turns = {
       ...eventLoop,
@@ -141,7 +141,7 @@ describe("edge cases of a cell on a dispatcher", () => {
     ] as const
   ) {
     for (const effectful of [false, true]) {
-      it.scoped(`an actor that is stopped and then crashes in the same handler stays terminated (${how}, ${effectful ? "effectful" : "plain"})`, () =>
+      it.effect(`an actor that is stopped and then crashes in the same handler stays terminated (${how}, ${effectful ? "effectful" : "plain"})`, () =>
         local(Effect.gen(function*() {
           const letters = yield* deadLetters
           const seen: Array<number> = []
@@ -150,7 +150,7 @@ describe("edge cases of a cell on a dispatcher", () => {
               Ping: (_, { n }): number | Effect.Effect<number> => {
                 seen.push(n)
                 self.stop()
-                if (effectful) return Effect.zipRight(Effect.yieldNow(), Effect.die("after the stop"))
+                if (effectful) return Effect.andThen(Effect.yieldNow, Effect.die("after the stop"))
                 throw new Error("after the stop")
               }
             })),
@@ -171,7 +171,7 @@ describe("edge cases of a cell on a dispatcher", () => {
     }
   }
 
-  it.scoped("a parked actor, and one that sends itself messages forever, can be interrupted from outside when the system closes", () =>
+  it.effect("a parked actor, and one that sends itself messages forever, can be interrupted from outside when the system closes", () =>
     Effect.gen(function*() {
       const released: Array<string> = []
       const scope = Effect.scoped(local(Effect.gen(function*() {
@@ -195,14 +195,14 @@ describe("edge cases of a cell on a dispatcher", () => {
       expect(released).toEqual(["looping", "parked"])
     }))
 
-  it.scoped("messages keep their order across plain, completed, synchronous and waiting handlers", () =>
+  it.effect("messages keep their order across plain, completed, synchronous and waiting handlers", () =>
     local(Effect.gen(function*() {
       const seen: Array<number> = []
       const ways = [
         (n: number) => n + 1,
         (n: number) => Effect.succeed(n + 1),
         (n: number) => Effect.sync(() => n + 1),
-        (n: number) => Effect.as(Effect.yieldNow(), n + 1),
+        (n: number) => Effect.as(Effect.yieldNow, n + 1),
         (n: number) => Effect.promise(() => Promise.resolve(n + 1))
       ]
       const ref = yield* ActorSystem.spawn(
@@ -219,7 +219,7 @@ describe("edge cases of a cell on a dispatcher", () => {
       expect(seen).toEqual(Array.from({ length: 1_000 }, (_, n) => n))
     })))
 
-  it.scoped("a message that arrives while the fiber ends an effect is handled after the earlier ones", () =>
+  it.effect("a message that arrives while the fiber ends an effect is handled after the earlier ones", () =>
     local(Effect.gen(function*() {
       const seen: Array<number> = []
       const latch = yield* Deferred.make<void>()
@@ -244,15 +244,15 @@ describe("edge cases of a cell on a dispatcher", () => {
       expect(seen.toSorted()).toEqual([0, 1, 2, 3, 4])
     })))
 
-  it.scoped("a fiber that a handler forks ends with the actor's fiber, and a scoped one with the actor's Scope", () =>
+  it.effect("a fiber that a handler forks ends with the actor's fiber, and a scoped one with the actor's Scope", () =>
     local(Effect.gen(function*() {
       const ended: Array<string> = []
       const forever = (name: string) => Effect.onInterrupt(Effect.never, () => Effect.sync(() => void ended.push(name)))
       const ref = yield* ActorSystem.spawn(
         Actor.make("forker", { messages: [Ping], initial: () => 0 }).on({
           Ping: (n) =>
-            Effect.fork(forever("forked")).pipe(
-              Effect.zipRight(Effect.forkScoped(forever("scoped"))),
+            Effect.forkChild(forever("forked")).pipe(
+              Effect.andThen(Effect.forkScoped(forever("scoped"))),
               Effect.as(n)
             )
         })
@@ -265,7 +265,7 @@ describe("edge cases of a cell on a dispatcher", () => {
       expect(ended.toSorted()).toEqual(["forked", "scoped"])
     })))
 
-  it.scoped("afterBatch runs before each wait, once per batch, with the last state; its crash is a crash of the actor", () =>
+  it.effect("afterBatch runs before each wait, once per batch, with the last state; its crash is a crash of the actor", () =>
     local(Effect.gen(function*() {
       const batches: Array<number> = []
       const ref = yield* ActorSystem.spawn(
@@ -288,7 +288,7 @@ describe("edge cases of a cell on a dispatcher", () => {
       expect(reason._tag).toBe("Failed")
     })))
 
-  it.scoped("a chain of 20,000 asks through effectful handlers is stack-safe", () =>
+  it.effect("a chain of 20,000 asks through effectful handlers is stack-safe", () =>
     local(Effect.gen(function*() {
       let next: ActorRef.ActorRef<Get> | undefined
       for (let i = 0; i < 20_000; i++) {
@@ -308,7 +308,7 @@ describe("edge cases of a cell on a dispatcher", () => {
       expect(yield* ActorRef.ask(next!, new Get())).toBe(19_999)
     })))
 
-  it.scoped("200 levels of nested children start and stop", () =>
+  it.effect("200 levels of nested children start and stop", () =>
     local(Effect.gen(function*() {
       const log: Array<number> = []
       const nested = (depth: number): Actor.Behavior<Ping, never, never> =>
@@ -322,7 +322,7 @@ describe("edge cases of a cell on a dispatcher", () => {
             })
         }).on({ Ping: (n) => n })
       const ref = yield* ActorSystem.spawn(nested(200))
-      const stopping = yield* Effect.fork(ActorSystem.stop(ref))
+      const stopping = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* Fiber.join(stopping)
       expect(log).toEqual(Array.from({ length: 201 }, (_, n) => n))
     })))

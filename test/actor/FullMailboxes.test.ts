@@ -56,7 +56,7 @@ describe("law 9: an actor does not wait for its own mailbox", () => {
       const ref = yield* small(journal, "a")
       const send = yield* open(ref)
       yield* fullAndThen(ref, Effect.forEach(["1", "2", "3"], (word) => send(say(word))))
-      yield* Effect.fork(tell(ref, say("outside")))
+      yield* Effect.forkChild(tell(ref, say("outside")))
       yield* pass("1 second")
       expect(heard(journal)).toEqual(["old", "1", "2", "3", "outside"])
     }).pipe(Effect.scoped, local))
@@ -67,7 +67,7 @@ describe("law 9: an actor does not wait for its own mailbox", () => {
       const behavior = scribe(journal, "a", {
         initial: (_, self) => Effect.as(Effect.forEach(["1", "2", "3"], (word) => tell(self.ref, say(word))), 0)
       })
-      yield* Effect.fork(ActorSystem.spawn(behavior, { mailbox: Mailbox.bounded(1) }))
+      yield* Effect.forkChild(ActorSystem.spawn(behavior, { mailbox: Mailbox.bounded(1) }))
       yield* settle
       expect(heard(journal)).toEqual(["1", "2", "3"])
     }).pipe(local))
@@ -99,7 +99,7 @@ describe("law 9: an actor does not wait for its own mailbox", () => {
       yield* tell(ref, new Do({ step: (n) => Effect.as(Effect.forkScoped(produce), n) }))
       yield* pass("3 seconds")
       expect(told).toBeLessThanOrEqual(3 + 1 + 2)
-      yield* Effect.fork(ActorSystem.stop(ref))
+      yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* pass("5 seconds")
     }).pipe(local))
 
@@ -109,8 +109,8 @@ describe("law 9: an actor does not wait for its own mailbox", () => {
       const ref = yield* small(journal, "a")
       const loop: Do = inASecond(Effect.suspend(() => heard(journal).length > 0 ? Effect.void : tell(ref, loop)))
       yield* tell(ref, loop)
-      yield* Effect.fork(tell(ref, say("outside")))
-      yield* Effect.repeatN(pass("1 second"), 2)
+      yield* Effect.forkChild(tell(ref, say("outside")))
+      yield* Effect.repeat(pass("1 second"), { times: 2 })
       expect(heard(journal)).toEqual(["outside"])
     }).pipe(local))
 
@@ -158,7 +158,7 @@ describe("law 39: actors that wait for each other", () => {
       yield* fullAndThen(a, Topic.publish(topic, say("new")))
       yield* fullAndThen(slow, Effect.sleep("2 seconds"))
       yield* fullAndThen(b, Effect.delay(tell(a, say("new")), "1 second"))
-      yield* Effect.repeatN(pass("1 second"), 2)
+      yield* Effect.repeat(pass("1 second"), { times: 2 })
       expect(chainsOf(defects())).toEqual(["/b /a /b"])
     }).pipe(Effect.scoped, local))
 
@@ -169,7 +169,7 @@ describe("law 39: actors that wait for each other", () => {
       const child = scribe([], "child", { initial: () => Effect.as(tell(b, say("new")), 0) })
       yield* fullAndThen(a, ActorSystem.spawn(child, { name: "child" }))
       yield* fullAndThen(b, Effect.delay(tell(a, say("new")), "1 second"))
-      yield* Effect.repeatN(pass("1 second"), 1)
+      yield* Effect.repeat(pass("1 second"), { times: 1 })
       expect(chainsOf(defects())).toEqual(["/b /a /child /b"])
     }).pipe(Effect.scoped, local))
 
@@ -181,7 +181,7 @@ describe("law 39: actors that wait for each other", () => {
       // a waits for b from the first second on; b makes room after two, and then tells a in its next handler
       yield* fullAndThen(a, tell(b, say("new")))
       yield* Effect.all([tell(b, doing(Effect.sleep("2 seconds"))), settle, tell(b, doing(tell(a, say("back"))))])
-      yield* Effect.repeatN(pass("1 second"), 1)
+      yield* Effect.repeat(pass("1 second"), { times: 1 })
       expect(defects()).toEqual([])
       expect(heard(journal)).toEqual(["old", "back"])
     }).pipe(Effect.scoped, local))
@@ -201,14 +201,14 @@ describe("law 39: actors that wait for each other", () => {
       )
       yield* tell(c, doing(Effect.sleep("2 seconds")))
       yield* fullAndThen(a, ask(b, new Count()))
-      yield* Effect.repeatN(pass("1 second"), 1)
+      yield* Effect.repeat(pass("1 second"), { times: 1 })
       expect(defects()).toEqual([])
       expect(heard(journal)).toEqual(["old", "new"])
     }).pipe(Effect.scoped, local))
 })
 
 describe("a fiber that a handler has forked", () => {
-  it.scoped("exceeds the capacity if the handler awaits it", () =>
+  it.effect("exceeds the capacity if the handler awaits it", () =>
     local(Effect.gen(function*() {
       const journal: Array<string> = []
       const ref = yield* small(journal, "a")

@@ -4,7 +4,7 @@ import { Context, Effect, Logger, Schema } from "effect"
 import { Actor, ActorRef, ActorSystem, Supervision } from "synod"
 import * as Isolated from "synod/lab/testing/Isolated"
 
-class Fee extends Context.Tag("test/Fee")<Fee, number>() {}
+class Fee extends Context.Service<Fee, number>()("test/Fee") {}
 class Deposit extends Actor.Message("Deposit", { amount: Schema.Int }) {}
 class Withdraw
   extends Actor.Request("Withdraw", { payload: { amount: Schema.Int }, success: Schema.Int, failure: Schema.String })
@@ -13,7 +13,7 @@ class Withdraw
 const handlers = {
   *Deposit(balance, { amount }) {
     if (amount < 0) throw new RangeError("a negative deposit")
-    yield* Effect.yieldNow()
+    yield* Effect.yieldNow
     return balance + amount
   },
   *Withdraw(balance, { amount }) {
@@ -92,6 +92,6 @@ it.effect("a generator that an ordinary function returns is the next state, with
     expect(lines).toEqual([expect.stringContaining("the handler of Deposit has returned a generator")])
   }).pipe(
     Effect.provide(ActorSystem.layerLocal()),
-    Effect.provide(Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message)))))
+    Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))]))
   )
 })

@@ -202,7 +202,7 @@ describe("groups", () => {
       yield* settle
       yield* tell(children.a, crash())
       yield* settle
-      const stop = yield* Effect.fork(ActorSystem.stop(children.c, { within: "1 second" }))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(children.c, { within: "1 second" }))
       yield* pass("1 second")
       yield* Fiber.join(stop)
       yield* settle

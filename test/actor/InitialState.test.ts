@@ -1,6 +1,6 @@
 /** A state that is an Effect would be run when a handler returns it. Types refuse it, and so does the start. */
 import { expect, it } from "@effect/vitest"
-import { Cause, Effect, Either, Exit, Option } from "effect"
+import { Cause, Effect, Exit, Option, Result } from "effect"
 import { Actor, ActorSystem } from "synod"
 
 const spawning = (initial) =>
@@ -11,9 +11,9 @@ const spawning = (initial) =>
 
 const refusal = expect.stringMatching(/the state of Holder is an Effect.*Wrap the value in an object/)
 
-it.scoped("an actor does not start with a state that would be run", () =>
+it.effect("an actor does not start with a state that would be run", () =>
   Effect.gen(function*() {
-    for (const state of [Option.some(1), Option.none(), Either.right(1), Either.left(1)]) {
+    for (const state of [Option.some(1), Option.none(), Result.succeed(1), Result.fail(1)]) {
       const expected = Effect.isEffect(state) ? refusal : "started"
       expect(yield* spawning(() => state)).toEqual(expected)
       expect(yield* spawning(() => Effect.succeed(state))).toEqual(expected)

@@ -4,6 +4,7 @@ import { benign } from "synod/core/Choice"
 import { random } from "synod/lab/testing/internal/Order"
 import { perform } from "synod/lab/testing/internal/perform"
 import { describe, expect, it } from "vitest"
+import * as OldEffect from "../old/Effect.js"
 
 class Ping extends Actor.Message("Ping") {}
 type Session = Actor.Behavior<Ping, never, never>
@@ -25,11 +26,11 @@ const starts: Record<string, Start> = {
 const remainsOf = (start: Start) =>
   Effect.gen(function*() {
     let hasBegun = false
-    const fiber = yield* Effect.fork(Effect.suspend(() => {
+    const fiber = yield* Effect.forkChild(Effect.suspend(() => {
       hasBegun = true
       return start(sessionOf(() => Effect.never))
     }))
-    yield* Effect.iterate(0, { while: () => !hasBegun, body: () => Effect.as(Effect.yieldNow(), 0) })
+    yield* OldEffect.iterate(0, { while: () => !hasBegun, body: () => Effect.as(Effect.yieldNow, 0) })
     yield* Fiber.interrupt(fiber)
     const { tree } = yield* ActorSystem.ActorSystem
     return (yield* tree).map(({ address }) => address.path)

@@ -10,7 +10,7 @@ it("an actor system stops all its actors if its fiber is interrupted meanwhile",
     class Go extends Actor.Message("Go", {}) {}
     const initial = () => Effect.addFinalizer(() => Effect.delay(Effect.sync(() => stopped++), 20))
     const Slow = Actor.make("Slow", { messages: [Go], initial }).on({ Go: () => {} })
-    const program = Effect.provide(Effect.repeatN(ActorSystem.spawn(Slow), 2), ActorSystem.layerLocal())
-    yield* Effect.delay(Fiber.interrupt(yield* Effect.fork(program)), 10)
+    const program = Effect.provide(Effect.repeat(ActorSystem.spawn(Slow), { times: 2 }), ActorSystem.layerLocal())
+    yield* Effect.delay(Fiber.interrupt(yield* Effect.forkChild(program)), 10)
     expect(stopped).toBe(3)
   })))

@@ -9,6 +9,7 @@ import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Self } from "synod/actor/Self"
+import * as OldFiberRef from "../../src/old/FiberRef.js"
 import { adjust } from "../virtualTime.js"
 import { failureOf, isDone, listen, local, pass, settle } from "./instances.js"
 
@@ -39,7 +40,7 @@ describe("interrupting a running ask", () => {
   const leaves: Record<string, (ref: ActorRef.ActorRef<Work>) => Effect.Effect<unknown>> = {
     "an interruption": (ref) =>
       Effect.gen(function*() {
-        const asking = yield* Effect.fork(ActorRef.ask(ref, new Work()))
+        const asking = yield* Effect.forkChild(ActorRef.ask(ref, new Work()))
         yield* settle
         yield* Fiber.interrupt(asking)
       }),
@@ -47,21 +48,23 @@ describe("interrupting a running ask", () => {
     "an interruption whose asker lives on": (ref) =>
       Effect.gen(function*() {
         const ask = Effect.exit(ActorRef.ask(ref, new Work()))
-        const asking = yield* Effect.forkDaemon(
-          Effect.uninterruptibleMask((restore) => Effect.zipRight(restore(ask), Effect.never))
+        const asking = yield* Effect.forkDetach(
+          Effect.uninterruptibleMask((restore) => Effect.andThen(restore(ask), Effect.never))
         )
         yield* settle
-        yield* Fiber.interruptFork(asking)
+        yield* Effect.sync(() => asking.interruptUnsafe())
       }),
     "its timeout": (ref) =>
       Effect.gen(function*() {
-        const asking = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Work(), { timeout: "1 second" })))
+        const asking = yield* Effect.forkChild(Effect.exit(ActorRef.ask(ref, new Work(), { timeout: "1 second" })))
         yield* pass("1 second")
         expect(failureOf(yield* Fiber.join(asking))).toMatchObject({ _tag: "AskTimeout" })
       }),
     "a timeout around it": (ref) =>
       Effect.gen(function*() {
-        const asking = yield* Effect.fork(Effect.timeoutOption(Effect.exit(ActorRef.ask(ref, new Work())), "1 second"))
+        const asking = yield* Effect.forkChild(
+          Effect.timeoutOption(Effect.exit(ActorRef.ask(ref, new Work())), "1 second")
+        )
         yield* pass("1 second")
         expect((yield* Fiber.join(asking))._tag).toBe("None")
       })
@@ -111,9 +114,9 @@ describe("interrupting a running ask", () => {
           Count: (n) => Actor.reply(n, n)
         })
       )
-      const asking = yield* Effect.fork(ActorRef.ask(ref, new Work()))
+      const asking = yield* Effect.forkChild(ActorRef.ask(ref, new Work()))
       yield* settle
-      const next = yield* Effect.fork(ActorRef.ask(ref, new Count()))
+      const next = yield* Effect.forkChild(ActorRef.ask(ref, new Count()))
       yield* settle
       yield* Fiber.interrupt(asking)
       yield* pass("999 millis")
@@ -126,7 +129,7 @@ describe("interrupting a running ask", () => {
     Effect.gen(function*() {
       const journal: Array<string> = []
       const letters = yield* listen((system) => system.deadLetters)
-      const ref = yield* ActorSystem.spawn(worker(journal, Effect.yieldNow()))
+      const ref = yield* ActorSystem.spawn(worker(journal, Effect.yieldNow))
       expect(yield* ActorRef.ask(ref, new Work())).toBe(1)
       yield* ActorRef.tell(ref, new Work())
       expect(yield* ActorRef.ask(ref, new Count())).toBe(2)
@@ -144,13 +147,13 @@ describe("interrupting a running ask", () => {
     "a FiberRef that is set inside of `interruptible` returns to the handler",
     () =>
       Effect.gen(function*() {
-        const colour = FiberRef.unsafeMake("none")
+        const colour = OldFiberRef.unsafeMake("none")
         const painter = yield* ActorSystem.spawn(
           Actor.make("painter", { messages: [Count], initial: () => 0 }).on({
             Count: (n) =>
-              Effect.zipRight(
+              Effect.andThen(
                 Actor.interruptible(FiberRef.update(colour, (old) => `${old}!`)),
-                Effect.map(FiberRef.get(colour), (now) => Actor.reply(now.length, n))
+                Effect.map(colour, (now) => Actor.reply(now.length, n))
               )
           })
         )
@@ -169,14 +172,14 @@ describe("interrupting a running ask", () => {
             Effect.gen(function*() {
               yield* Effect.onInterrupt(Deferred.await(latch), () => note("never"))
               yield* note("first")
-              yield* Effect.catchAll(Actor.interruptible(note("second")), () => note("caught"))
+              yield* Effect.catch(Actor.interruptible(note("second")), () => note("caught"))
               yield* note("third")
               return Actor.reply(n, n + 1)
             }),
           Count: (n) => Actor.reply(n, n)
         })
       )
-      const asking = yield* Effect.fork(ActorRef.ask(ref, new Work()))
+      const asking = yield* Effect.forkChild(ActorRef.ask(ref, new Work()))
       yield* settle
       yield* Fiber.interrupt(asking)
       yield* settle
@@ -193,7 +196,7 @@ describe("interrupting a running ask", () => {
       const first = yield* ActorSystem.spawn(
         worker(journal, Effect.asVoid(Effect.orDie(ActorRef.ask(last, new Work()))))
       )
-      const asking = yield* Effect.fork(ActorRef.ask(first, new Work()))
+      const asking = yield* Effect.forkChild(ActorRef.ask(first, new Work()))
       yield* settle
       yield* Fiber.interrupt(asking)
       yield* settle
@@ -210,7 +213,7 @@ describe("interrupting a running ask", () => {
           Work: (n, request) =>
             Actor.interruptible(
               Effect.sync(() => self.reply(request, Exit.succeed(42))).pipe(
-                Effect.zipRight(Deferred.await(latch)),
+                Effect.andThen(Deferred.await(latch)),
                 Effect.as(Actor.later(n + 1))
               )
             ),
@@ -227,9 +230,9 @@ describe("interrupting a running ask", () => {
     Effect.gen(function*() {
       const journal: Array<string> = []
       const ref = yield* ActorSystem.spawn(worker(journal, Effect.never), { shutdown: "1 second" })
-      const asking = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Work())))
+      const asking = yield* Effect.forkChild(Effect.exit(ActorRef.ask(ref, new Work())))
       yield* settle
-      const stop = yield* Effect.fork(ActorSystem.stop(ref))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* pass("1 second")
       yield* Fiber.join(stop)
       expect(failureOf(yield* Fiber.join(asking))).toMatchObject({ _tag: "ActorTerminated" })

@@ -1,18 +1,20 @@
 /** An actor whose fiber starts with its first Effect, compared with its twin: an actor whose fiber starts with it. */
 import { describe, expect, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as FastCheck from "effect/FastCheck"
 import * as Logger from "effect/Logger"
 import * as Scope from "effect/Scope"
-import * as Supervisor from "effect/Supervisor"
+import * as FastCheck from "fast-check"
 import * as Actor from "synod/actor/Actor"
 import { unsafeTell } from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Cell } from "synod/actor/internal/Cell"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import { type Machine, machine } from "../edition/time/machine.js"
+import * as OldSupervisor from "../old/Supervisor.js"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
+import { type Machine, machine } from "../time/machine.js"
 import { crash, Do, hold, isDone, listen, local, pass, settle, type Step, type Words } from "./instances.js"
 
 const behaviorOf = (initial: (self: Self<Do>) => void = () => {}) =>
@@ -79,11 +81,11 @@ const story = (
       else journal.push(unsafeTell(ref, message(name)))
     }
     return { journal, events: events.map(({ _tag }) => _tag), letters: letters.map(({ reason }) => reason) }
-  }).pipe(Effect.scoped, local, Effect.withClock(time.clock), Effect.provide(Logger.remove(Logger.defaultLogger)))
+  }).pipe(Effect.scoped, local, Effect.provideService(Clock.Clock, time.clock), Effect.provide(Logger.layer([])))
 
 // the TestClock of Effect 4 brings a scheduler, under which each actor starts with a fiber
 describe("the fiber of an actor", () => {
-  it.live.prop("can start with the first Effect without any visible difference", [
+  property.live("can start with the first Effect without any visible difference", [
     FastCheck.array(FastCheck.constantFrom(...commands), { maxLength: 5 }),
     FastCheck.constantFrom(Supervision.stop, Supervision.resume, Supervision.restart()),
     FastCheck.constantFrom("dead-letter" as const, "process" as const),
@@ -91,7 +93,7 @@ describe("the fiber of an actor", () => {
   ], ([given, supervision, drain, first]) =>
     Effect.gen(function*() {
       const told = Effect.suspend(() => story(given, { supervision, drain, shutdown: 400 }, first, machine()))
-      expect(yield* told).toEqual(yield* Effect.supervised(told, yield* Supervisor.track))
+      expect(yield* told).toEqual(yield* Effect.withSupervisor(told, yield* OldSupervisor.track))
     }), { fastCheck: { numRuns: scaled(20, 60) } })
 
   it.live("starts with the first Effect, or with the actor if a Supervisor observes it", () =>
@@ -104,20 +106,22 @@ describe("the fiber of an actor", () => {
         })
       expect(yield* hasFiberAfter((n) => n + 1)).toBe(false)
       expect(yield* hasFiberAfter((n) => Effect.sync(() => n))).toBe(true)
-      expect(hasFiber(yield* Effect.supervised(ActorSystem.spawn(behaviorOf()), yield* Supervisor.track))).toBe(true)
+      expect(hasFiber(yield* Effect.withSupervisor(ActorSystem.spawn(behaviorOf()), yield* OldSupervisor.track))).toBe(
+        true
+      )
     }).pipe(local))
 })
 
 describe("an actor that stops itself", () => {
   it.effect.each<{ readonly when: string; readonly step: Step }>([
     { when: "before", step: stopping(() => Effect.never) },
-    { when: "in", step: (_, self) => Effect.zipRight(Effect.sync(() => self.stop()), Effect.never) }
+    { when: "in", step: (_, self) => Effect.andThen(Effect.sync(() => self.stop()), Effect.never) }
   ])(
     "law 45: $when an Effect that does not return is interrupted at the deadline",
     ({ step }) =>
       Effect.gen(function*() {
         const ref = yield* ActorSystem.spawn(behaviorOf(), { shutdown: 400 })
-        const ended = yield* Effect.fork(ActorSystem.await(ref))
+        const ended = yield* Effect.forkChild(ActorSystem.await(ref))
         unsafeTell(ref, new Do({ step }))
         yield* pass(399)
         expect(yield* isDone(ended)).toBe(false)

@@ -3,7 +3,6 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as FiberRef from "effect/FiberRef"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
@@ -13,6 +12,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import * as OldFiberRef from "../../src/old/FiberRef.js"
 import {
   Count,
   crash,
@@ -55,7 +55,7 @@ describe("the lifecycle of an actor and its resources", () => {
     Effect.gen(function*() {
       const journal: Array<string> = []
       const ref = yield* ActorSystem.spawn(scribe(journal, "a", { stopping: () => Effect.never }))
-      const stop = yield* Effect.fork(ActorSystem.stop(ref))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* pass("4999 millis")
       expect(yield* isDone(stop)).toBe(false)
       yield* pass("1 millis")
@@ -70,7 +70,7 @@ describe("the lifecycle of an actor and its resources", () => {
       const fork = new Do({
         step: (n) =>
           Effect.as(
-            Effect.forkScoped(Effect.zipRight(hold(journal, "forked"), Effect.never).pipe(Effect.scoped)),
+            Effect.forkScoped(Effect.andThen(hold(journal, "forked"), Effect.never).pipe(Effect.scoped)),
             n
           )
       })
@@ -102,13 +102,13 @@ describe("the lifecycle of an actor and its resources", () => {
     }).pipe(local))
 
   it.effect("the requirements and FiberRefs of the spawner are available after every restart, in handlers, effects and hooks", () => {
-    class Depth extends Context.Tag("test/Depth")<Depth, number>() {}
-    const colour = FiberRef.unsafeMake("none")
+    class Depth extends Context.Service<Depth, number>()("test/Depth") {}
+    const colour = OldFiberRef.unsafeMake("none")
     class Look extends Actor.Request("Look", { success: Schema.String }) {}
     class Fall extends Actor.Message("Fall") {}
     return Effect.gen(function*() {
       const seen: Array<string> = []
-      const look = Effect.zipWith(Depth, FiberRef.get(colour), (depth, colour) => `${depth} ${colour}`)
+      const look = Effect.zipWith(Depth, colour, (depth, colour) => `${depth} ${colour}`)
       const record = Effect.map(look, (text) => void seen.push(text))
       const behavior = Actor.make("looker", {
         messages: [Look, Fall],
@@ -120,7 +120,7 @@ describe("the lifecycle of an actor and its resources", () => {
       })
       const ref = yield* ActorSystem.spawn(behavior, { supervision }).pipe(
         Effect.provideService(Depth, 7),
-        Effect.locally(colour, "red")
+        Effect.provideService(colour, "red")
       )
       for (let instance = 1; instance <= 3; instance++) {
         expect(yield* ask(ref, new Look())).toBe("7 red")
@@ -137,7 +137,7 @@ describe("the lifecycle of an actor and its resources", () => {
       const ref = yield* Effect.uninterruptible(ActorSystem.spawn(scribe([], "a")))
       yield* tell(ref, new Do({ step: () => Effect.never }))
       yield* settle
-      const stop = yield* Effect.fork(ActorSystem.stop(ref, { within: "1 second" }))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref, { within: "1 second" }))
       yield* pass("1 second")
       yield* Fiber.join(stop)
       expect(yield* ActorSystem.await(ref)).toMatchObject({ reason: { _tag: "Stopped" } })
@@ -147,7 +147,7 @@ describe("the lifecycle of an actor and its resources", () => {
     Effect.gen(function*() {
       const journal: Array<string> = []
       const hanging = scribe(journal, "a", { initial: (instance) => instance === 1 ? Effect.never : Effect.succeed(0) })
-      const spawner = yield* Effect.fork(ActorSystem.spawn(hanging, { name: "a" }))
+      const spawner = yield* Effect.forkChild(ActorSystem.spawn(hanging, { name: "a" }))
       yield* settle
       yield* Fiber.interrupt(spawner)
       expect(journal).toEqual(["+a.1", "-a.1"])
@@ -175,14 +175,14 @@ describe("the lifecycle of an actor and its resources", () => {
         bear: (self: Self<Words>) => Effect.Effect<void>
       ) => Effect.Effect<unknown, never, ActorSystem.ActorSystem>
     }
-    const crashed = (ref: Ref) => Effect.zipRight(tell(ref, crash()), pass("1 second"))
+    const crashed = (ref: Ref) => Effect.andThen(tell(ref, crash()), pass("1 second"))
     const inFinalizer = (bear: Effect.Effect<void>) => Effect.as(Effect.addFinalizer(() => bear), 0)
     const patient = Supervision.restart({ backoff: Schedule.spaced("1 second") })
     const cases: Record<string, Birth> = {
       "by a finalizer of an incarnation that crashed": { supervision, when: inFinalizer, ends: crashed },
       "during the backoff": {
         supervision: patient,
-        when: (bear) => Effect.as(Effect.forkDaemon(Effect.delay(bear, "500 millis")), 0),
+        when: (bear) => Effect.as(Effect.forkDetach(Effect.delay(bear, "500 millis")), 0),
         ends: crashed
       },
       "by a finalizer of the last incarnation, after a crash": {
@@ -197,14 +197,14 @@ describe("the lifecycle of an actor and its resources", () => {
       },
       "after the end": {
         supervision: Supervision.stop,
-        when: (bear) => Effect.as(Effect.forkDaemon(Effect.delay(bear, "500 millis")), 0),
+        when: (bear) => Effect.as(Effect.forkDetach(Effect.delay(bear, "500 millis")), 0),
         ends: crashed
       },
       "by a handler that stopped its actor": {
         supervision,
         when: () => Effect.succeed(0),
         ends: (ref, bear) =>
-          Effect.zipRight(
+          Effect.andThen(
             tell(ref, new Do({ step: (n, self) => (self.stop(), Effect.as(bear(self), n)) })),
             ActorSystem.await(ref)
           )

@@ -20,8 +20,8 @@ it.live("loops of registrations, subscriptions, their releases and stops take se
     const [key, topic] = [Receptionist.key("key", diary([])), Topic.make("topic", [Note])]
     const [listed, subscribed] = [yield* Scope.make(), yield* Scope.make()]
     const loops = {
-      register: Scope.extend(Effect.forEach(refs, (ref) => Receptionist.register(key, ref)), listed),
-      subscribe: Scope.extend(Effect.forEach(refs, (ref) => Topic.subscribe(topic, ref)), subscribed),
+      register: Scope.provide(Effect.forEach(refs, (ref) => Receptionist.register(key, ref)), listed),
+      subscribe: Scope.provide(Effect.forEach(refs, (ref) => Topic.subscribe(topic, ref)), subscribed),
       deregister: Scope.close(listed, Exit.void),
       unsubscribe: Scope.close(subscribed, Exit.void),
       stop: Effect.forEach(refs, (ref) => ActorSystem.stop(ref))

@@ -2,11 +2,11 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as FastCheck from "fast-check"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
@@ -32,7 +32,7 @@ const local = <A, E>(program: Effect.Effect<A, E, ActorSystem.ActorSystem | Scop
   Effect.provide(program, ActorSystem.layerLocal())
 
 describe("messaging", () => {
-  it.scoped("law 1: a receiver handles the messages of one sender in the order of sending, with plain and effectful handlers", () =>
+  it.effect("law 1: a receiver handles the messages of one sender in the order of sending, with plain and effectful handlers", () =>
     local(Effect.gen(function*() {
       const plans = FastCheck.sample(
         FastCheck.array(FastCheck.tuple(FastCheck.nat(3), FastCheck.boolean()), { maxLength: 60 }),
@@ -47,15 +47,15 @@ describe("messaging", () => {
           Actor.make("receiver", { messages: [Item], initial: () => 0 }).on({
             Item: (count, item) => {
               seen.push(item)
-              return item.n % 3 === 0 ? Effect.as(Effect.yieldNow(), count + 1) : count + 1
+              return item.n % 3 === 0 ? Effect.as(Effect.yieldNow, count + 1) : count + 1
             }
           })
         )
         let n = 0
         const senders = [0, 1, 2, 3].map((from) =>
           Effect.forEach(plan.filter(([sender]) => sender === from), ([, pauses]) =>
-            Effect.zipRight(
-              pauses ? Effect.yieldNow() : Effect.void,
+            Effect.andThen(
+              pauses ? Effect.yieldNow : Effect.void,
               Effect.suspend(() => ActorRef.tell(receiver, new Item({ from, n: n++ })))
             ), { discard: true })
         )
@@ -69,7 +69,7 @@ describe("messaging", () => {
       }
     })))
 
-  it.scoped("law 2: at most one handler is active, also while it waits; law 3: each handler sees the state that the last one returned", () =>
+  it.effect("law 2: at most one handler is active, also while it waits; law 3: each handler sees the state that the last one returned", () =>
     local(Effect.gen(function*() {
       let active = 0
       let most = 0
@@ -84,14 +84,14 @@ describe("messaging", () => {
               active--
               return state + 1
             }
-            return n % 2 === 0 ? Effect.map(Effect.yieldNow(), end) : end()
+            return n % 2 === 0 ? Effect.map(Effect.yieldNow, end) : end()
           }
         })
       )
       for (let n = 0; n < 100; n++) ActorRef.unsafeTell(actor, new Item({ from: 0, n }))
       // and messages that arrive while a handler waits
       for (let n = 100; n < 200; n++) {
-        yield* Effect.yieldNow()
+        yield* Effect.yieldNow
         ActorRef.unsafeTell(actor, new Item({ from: 0, n }))
       }
       yield* settle
@@ -99,7 +99,7 @@ describe("messaging", () => {
       expect(states).toEqual(Array.from({ length: 200 }, (_, n) => n))
     })))
 
-  it.scoped("laws 4 and 5: below the capacity no message is lost or duplicated", () =>
+  it.effect("laws 4 and 5: below the capacity no message is lost or duplicated", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const actor = yield* ActorSystem.spawn(keeper(Effect.void), { mailbox: Mailbox.bounded(1_000) })
@@ -109,7 +109,7 @@ describe("messaging", () => {
       expect(letters).toEqual([])
     })))
 
-  it.scoped("laws 6 and 7: a tell to a terminated actor never fails, and each one is one dead letter", () =>
+  it.effect("laws 6 and 7: a tell to a terminated actor never fails, and each one is one dead letter", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const seen: Array<number> = []
@@ -132,7 +132,7 @@ describe("messaging", () => {
       ])
     })))
 
-  it.scoped.each(["drop-newest", "drop-oldest", "fail"] as const)(
+  it.effect.each(["drop-newest", "drop-oldest", "fail"] as const)(
     "law 6: a tell to a full actor never fails (%s)",
     (overflow) =>
       local(Effect.gen(function*() {
@@ -149,14 +149,14 @@ describe("messaging", () => {
       }))
   )
 
-  it.scoped("law 8: messages that are sent after spawn are handled after initial, also if initial waits", () =>
+  it.effect("law 8: messages that are sent after spawn are handled after initial, also if initial waits", () =>
     local(Effect.gen(function*() {
       const order: Array<string> = []
       const ref = yield* ActorSystem.spawn(
         Actor.make("late", {
           messages: [Item],
           initial: () =>
-            Effect.map(Effect.yieldNow(), () => {
+            Effect.map(Effect.yieldNow, () => {
               order.push("initial")
               return 0
             })
@@ -172,7 +172,7 @@ describe("messaging", () => {
       expect(order).toEqual(["initial", "item"])
     })))
 
-  it.scoped("law 8: a waiting initial is done when spawn returns, and messages to a ref that it published wait for it", () =>
+  it.effect("law 8: a waiting initial is done when spawn returns, and messages to a ref that it published wait for it", () =>
     local(Effect.gen(function*() {
       const order: Array<string> = []
       yield* ActorSystem.spawn(
@@ -180,7 +180,7 @@ describe("messaging", () => {
           messages: [Item],
           initial: (self: Self<Item>) =>
             Effect.sync(() => ActorRef.unsafeTell(self.ref, new Item({ from: 0, n: 0 }))).pipe(
-              Effect.zipRight(settle),
+              Effect.andThen(settle),
               Effect.map(() => order.push("initial"))
             )
         }).on({
@@ -193,7 +193,7 @@ describe("messaging", () => {
       expect(order[0]).toBe("initial")
     })))
 
-  it.scoped("law 9: a message of an actor to itself is handled after the current message", () =>
+  it.effect("law 9: a message of an actor to itself is handled after the current message", () =>
     local(Effect.gen(function*() {
       const order: Array<string> = []
       const ref = yield* ActorSystem.spawn(
@@ -219,7 +219,7 @@ describe("messaging", () => {
       ["suspend", "dropped", [0, 1, 2], [3, 4]]
     ] as const
   ) {
-    it.scoped(`law 10: a mailbox of 3 never contains more; ${overflow} keeps ${kept.join(", ")} of 0 to 4`, () =>
+    it.effect(`law 10: a mailbox of 3 never contains more; ${overflow} keeps ${kept.join(", ")} of 0 to 4`, () =>
       local(Effect.gen(function*() {
         const letters = yield* deadLetters
         const latch = yield* Deferred.make<void>()
@@ -229,7 +229,7 @@ describe("messaging", () => {
         const said = [0, 1, 2, 3, 4].map((n) => ActorRef.unsafeTell(actor, new Item({ from: 0, n })))
         expect(said).toEqual(["enqueued", "enqueued", "enqueued", verdicts, verdicts])
         const full = yield* Effect.flip(ActorRef.ask(actor, new Get())).pipe(
-          Effect.when(() => overflow !== "drop-oldest")
+          Effect.when(Effect.sync(() => overflow !== "drop-oldest"))
         )
         if (full._tag === "Some") expect(full.value._tag).toBe("MailboxFull")
         yield* Deferred.succeed(latch, undefined)
@@ -244,16 +244,18 @@ describe("messaging", () => {
       })))
   }
 
-  it.scoped("law 10, suspend: waiting senders enter in the order of their arrival", () =>
+  it.effect("law 10, suspend: waiting senders enter in the order of their arrival", () =>
     local(Effect.gen(function*() {
       const latch = yield* Deferred.make<void>()
       const actor = yield* ActorSystem.spawn(keeper(Deferred.await(latch)), { mailbox: Mailbox.bounded(2, "suspend") })
       ActorRef.unsafeTell(actor, new Gate())
       yield* settle
       const sent: Array<number> = []
-      const senders: Array<Fiber.RuntimeFiber<void>> = []
+      const senders: Array<Fiber.Fiber<void>> = []
       for (let n = 0; n < 8; n++) {
-        senders.push(yield* Effect.fork(Effect.tap(ActorRef.tell(actor, new Item({ from: n, n })), () => sent.push(n))))
+        senders.push(
+          yield* Effect.forkChild(Effect.tap(ActorRef.tell(actor, new Item({ from: n, n })), () => sent.push(n)))
+        )
         yield* settle
       }
       expect(sent).toEqual([0, 1])
@@ -264,7 +266,7 @@ describe("messaging", () => {
       expect(yield* ActorRef.ask(actor, new Get())).toEqual([0, 1, 2, 3, 5, 6, 7])
     })))
 
-  it.scoped("law 10, suspend: as many senders enter as there is room, and no later sender passes them", () =>
+  it.effect("law 10, suspend: as many senders enter as there is room, and no later sender passes them", () =>
     local(Effect.gen(function*() {
       const verdicts: Array<string> = []
       const seen: Array<number> = []
@@ -274,7 +276,7 @@ describe("messaging", () => {
             seen.push(n)
             // there is room for one message, and it belongs to the first waiting sender
             if (n === 2) verdicts.push(ActorRef.unsafeTell(self.ref, new Item({ from: 1, n: 100 })))
-            return Effect.as(Effect.yieldNow(), state)
+            return Effect.as(Effect.yieldNow, state)
           },
           Gate: (state) => Effect.as(settle, state)
         })),
@@ -283,12 +285,12 @@ describe("messaging", () => {
       const waiting = () => (actor as unknown as { readonly mailbox: { readonly length: number } }).mailbox.length
       let most = 0
       ActorRef.unsafeTell(actor, new Gate())
-      const senders: Array<Fiber.RuntimeFiber<void>> = []
+      const senders: Array<Fiber.Fiber<void>> = []
       for (let n = 0; n < 8; n++) {
         const sent = Effect.tap(ActorRef.tell(actor, new Item({ from: 0, n })), () => {
           most = Math.max(most, waiting())
         })
-        senders.push(yield* Effect.fork(sent))
+        senders.push(yield* Effect.forkChild(sent))
       }
       yield* Fiber.joinAll(senders)
       yield* settle
@@ -296,7 +298,7 @@ describe("messaging", () => {
       expect(seen).toEqual([0, 1, 2, 3, 4, 5, 6, 7])
     })))
 
-  it.scoped("law 11: a sender that waits for room is released when the receiver terminates", () =>
+  it.effect("law 11: a sender that waits for room is released when the receiver terminates", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const actor = yield* ActorSystem.spawn(keeper(Effect.never), {
@@ -306,10 +308,10 @@ describe("messaging", () => {
       ActorRef.unsafeTell(actor, new Gate())
       yield* settle
       ActorRef.unsafeTell(actor, new Item({ from: 0, n: 0 }))
-      const waiting = yield* Effect.fork(ActorRef.tell(actor, new Item({ from: 0, n: 1 })))
+      const waiting = yield* Effect.forkChild(ActorRef.tell(actor, new Item({ from: 0, n: 1 })))
       yield* settle
-      expect(waiting.unsafePoll()).toBeNull()
-      const stopping = yield* Effect.fork(ActorSystem.stop(actor))
+      expect(waiting.pollUnsafe()).toBeUndefined()
+      const stopping = yield* Effect.forkChild(ActorSystem.stop(actor))
       yield* settle
       yield* adjust("1 second")
       yield* Fiber.join(stopping)
@@ -323,7 +325,7 @@ describe("messaging", () => {
         .toEqual([[0, "terminated"], [1, "terminated"]])
     })))
 
-  it.scoped("law 12: a stop takes effect after the current message and before the waiting ones", () =>
+  it.effect("law 12: a stop takes effect after the current message and before the waiting ones", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const seen: Array<number> = []
@@ -346,10 +348,10 @@ describe("messaging", () => {
       ])
     })))
 
-  it.scoped("law 13: a subscriber to dead letters that throws affects no other", () =>
+  it.effect("law 13: a subscriber to dead letters that throws affects no other", () =>
     local(Effect.gen(function*() {
       const system = yield* ActorSystem.ActorSystem
-      const observer = yield* Effect.forkDaemon(Stream.runForEach(system.deadLetters, () => Effect.die("observer")))
+      const observer = yield* Effect.forkDetach(Stream.runForEach(system.deadLetters, () => Effect.die("observer")))
       yield* settle
       const actor = yield* ActorSystem.spawn(keeper(Effect.void))
       const dead = yield* ActorSystem.spawn(keeper(Effect.void))
@@ -362,7 +364,7 @@ describe("messaging", () => {
       expect(yield* ActorRef.ask(actor, new Get())).toEqual([5])
     })))
 
-  it.scoped("a chain of 20,000 actors is stack-safe", () =>
+  it.effect("a chain of 20,000 actors is stack-safe", () =>
     local(Effect.gen(function*() {
       const done = yield* Deferred.make<number>()
       let next: ActorRef.ActorRef<Item> | undefined
@@ -371,7 +373,7 @@ describe("messaging", () => {
         next = yield* ActorSystem.spawn(
           Actor.make("link", { messages: [Item], initial: () => 0 }).on({
             Item: (state, { n }) => {
-              if (target === undefined) Deferred.unsafeDone(done, Effect.succeed(n))
+              if (target === undefined) Deferred.doneUnsafe(done, Effect.succeed(n))
               else ActorRef.unsafeTell(target, new Item({ from: 0, n: n + 1 }))
               return state
             }

@@ -6,8 +6,8 @@ import { afterAll, describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as FastCheck from "effect/FastCheck"
 import * as Schema from "effect/Schema"
+import * as FastCheck from "fast-check"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
@@ -15,6 +15,7 @@ import type { Terminated } from "synod/actor/DeathWatch"
 import * as Mailbox from "synod/actor/Mailbox"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { property } from "../properties.js"
 import { inSoak, scaled } from "../scale.js"
 import { adjust } from "../virtualTime.js"
 import { deadLetters, settle } from "./support.js"
@@ -23,10 +24,10 @@ type Policy = "restart" | "resume" | "stop"
 type Overflow = "drop-newest" | "drop-oldest" | "fail"
 type How = "plain" | "settled" | "yields"
 
-class Note extends Actor.Message("Note", { id: Schema.Int, how: Schema.Literal("plain", "settled", "yields") }) {}
+class Note extends Actor.Message("Note", { id: Schema.Int, how: Schema.Literals(["plain", "settled", "yields"]) }) {}
 /** A message that keeps the actor busy for the given time. */
 class Work extends Actor.Message("Work", { id: Schema.Int, millis: Schema.Int }) {}
-class Crash extends Actor.Message("Crash", { id: Schema.Int, how: Schema.Literal("plain", "settled", "yields") }) {}
+class Crash extends Actor.Message("Crash", { id: Schema.Int, how: Schema.Literals(["plain", "settled", "yields"]) }) {}
 class Quit extends Actor.Message("Quit", { id: Schema.Int }) {}
 class Look extends Actor.Message("Look", { id: Schema.Int, at: Schema.Int }) {}
 class Ended extends Actor.Message("Ended", { id: Schema.Int, who: Schema.Int, reason: Schema.String }) {}
@@ -231,7 +232,7 @@ class Model {
 // ---- the runtime
 
 const after = <A>(how: How, value: () => A): A | Effect.Effect<A> =>
-  how === "plain" ? value() : how === "settled" ? Effect.sync(value) : Effect.map(Effect.yieldNow(), value)
+  how === "plain" ? value() : how === "settled" ? Effect.sync(value) : Effect.map(Effect.yieldNow, value)
 
 const makeRuntime = Effect.gen(function*() {
   const refs: Array<ActorRef.ActorRef<Mail>> = []
@@ -302,10 +303,10 @@ const makeRuntime = Effect.gen(function*() {
         (ref) => void refs.push(ref)
       ),
     tell: (to: number, mail: Mail) => ActorRef.tell(refs[to]!, mail),
-    stop: (to: number) => Effect.fork(ActorSystem.stop(refs[to]!)),
+    stop: (to: number) => Effect.forkChild(ActorSystem.stop(refs[to]!)),
     ask: (to: number, request: Sum, millis: number) =>
-      Effect.fork(Effect.map(Effect.exit(ActorRef.ask(refs[to]!, request, { timeout: millis })), (exit) => {
-        const failure = Exit.isFailure(exit) ? Cause.failureOption(exit.cause) : undefined
+      Effect.forkChild(Effect.map(Effect.exit(ActorRef.ask(refs[to]!, request, { timeout: millis })), (exit) => {
+        const failure = Exit.isFailure(exit) ? Cause.findErrorOption(exit.cause) : undefined
         answers.push(
           `${request.id} ${Exit.isSuccess(exit) ? exit.value : failure?._tag === "Some" ? failure.value._tag : "?"}`
         )
@@ -371,7 +372,7 @@ describe("the runtime and the reference actor system", () => {
 
   for (const [index, seed] of seeds.entries()) {
     const covered = coveredBy[index]!
-    it.effect.prop(
+    property.effect(
       `laws 1, 3, 4, 5, 7, 10, 14, 15, 27, 28, 34: they agree after every command (seed ${seed})`,
       [FastCheck.array(command, { minLength: 5, maxLength: 40, size: "max" })],
       ([commands]) =>

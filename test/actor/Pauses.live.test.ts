@@ -26,7 +26,7 @@ const relay = (port: number) =>
       await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve))
       const each = (method: "pause" | "resume" | "destroy") =>
         Effect.sync(() => sockets.forEach((one) => one[method]()))
-      const close = Effect.zipRight(Effect.sync(() => server.close()), each("destroy"))
+      const close = Effect.andThen(Effect.sync(() => server.close()), each("destroy"))
       return { port: (server.address() as AddressInfo).port, pause: each("pause"), resume: each("resume"), close }
     }),
     ({ close }) => close
@@ -40,12 +40,12 @@ const node = (name: typeof a, ports: Record<string, number>) =>
     (context) => Effect.provide(ActorSystem.ActorSystem, context)
   )
 
-it.scopedLive("law 70: a silence that the session outlasts loses nothing, and nobody waits for a dead node", () =>
+it.live("law 70: a silence that the session outlasts loses nothing, and nobody waits for a dead node", () =>
   Effect.gen(function*() {
     const ports = { a: yield* freePort, b: yield* freePort }
     const [toA, toB] = [yield* relay(ports.a), yield* relay(ports.b)]
     const scope = yield* Effect.acquireRelease(Scope.make(), (scope) => Scope.close(scope, Exit.void))
-    const there = yield* Scope.extend(node(b, { ...ports, a: toA.port }), scope)
+    const there = yield* Scope.provide(node(b, { ...ports, a: toA.port }), scope)
     const here = yield* node(a, { ...ports, b: toB.port })
     const far = sent(yield* there.spawn(counter()), here)
     const total = ActorRef.ask(far, new Total(), { timeout: "1 minute" })
@@ -53,9 +53,9 @@ it.scopedLive("law 70: a silence that the session outlasts loses nothing, and no
     yield* Effect.eventually(Effect.delay(total, 5))
     const { deadLetters } = yield* here.stats
     yield* Effect.all([Effect.sleep(100), toA.pause, toB.pause])
-    const sender = yield* Effect.fork(flood)
+    const sender = yield* Effect.forkChild(flood)
     yield* Effect.sleep(2_500) // longer than the default of `silenceTimeoutMillis`
-    const asker = yield* Effect.fork(total)
+    const asker = yield* Effect.forkChild(total)
     yield* Effect.all([Effect.sleep(1), toA.resume, toB.resume, Fiber.join(asker), Fiber.join(sender)])
     expect([yield* total, (yield* here.stats).deadLetters]).toEqual([3_000, deadLetters])
 

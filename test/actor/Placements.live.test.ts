@@ -4,13 +4,13 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
-import * as Context from "effect/Context"
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -27,6 +27,7 @@ import * as Topic from "synod/actor/Topic"
 import * as Network from "synod/network/Network"
 import { a, b, freePort, tcp } from "../network/support.js"
 import { quick } from "../network/tcpSupport.js"
+import * as OldStream from "../old/Stream.js"
 import { isDone } from "./instances.js"
 import { reasonOf, told } from "./remoteSupport.js"
 import * as S from "./subject.fixture.mjs"
@@ -88,11 +89,11 @@ const outcome = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.map(Effect.e
 const makeStage = Effect.gen(function*() {
   const [host] = yield* Effect.repeat(Effect.delay(Receptionist.find(S.hosts), 1), { until: (refs) => refs.length > 0 })
   const events: Array<string> = []
-  const [isBlocked, gate] = [yield* Effect.makeLatch(), yield* Effect.makeLatch()]
+  const [isBlocked, gate] = [yield* Latch.make(), yield* Latch.make()]
   const test: Ref = yield* ActorSystem.spawn(
     Actor.make("test", { messages: [S.Event, S.Pass, S.Who], initial: () => 0 }).on((self) => ({
       Event: (n, { text }) => (events.push(text), n),
-      Pass: (n) => Effect.as(Effect.zipRight(isBlocked.open, gate.await), Actor.reply(undefined, n)),
+      Pass: (n) => Effect.as(Effect.andThen(isBlocked.open, gate.await), Actor.reply(undefined, n)),
       Who: (n) => Actor.reply(self.ref, n)
     }))
   )
@@ -104,13 +105,13 @@ const makeStage = Effect.gen(function*() {
     letters: (ref: Ref, ...expected: ReadonlyArray<string>) => eventually(ask(host!, new S.Letters({ ref })), expected),
     /** Returns a subject in a handler that waits for `unblock`. */
     blocked: (options = {}) =>
-      Effect.tap(spawn(options), (ref) => Effect.zipRight(tell(ref, new S.Block()), isBlocked.await)),
+      Effect.tap(spawn(options), (ref) => Effect.andThen(tell(ref, new S.Block()), isBlocked.await)),
     unblock: gate.open,
     /** Returns when the forked fibers have sent their messages, and these have reached the node of the subjects. */
     arrived: Effect.delay(Effect.replicateEffect(ask(host!, new S.Letters({ ref: test })), 2), 1)
   }
 })
-type Stage = Effect.Effect.Success<typeof makeStage> & { readonly isLocal: boolean }
+type Stage = Effect.Success<typeof makeStage> & { readonly isLocal: boolean }
 
 /** More results than a mailbox and a window hold. */
 const results = 300
@@ -119,10 +120,10 @@ const draining = { drain: "process", shutdown: "2 minutes" } as const
 
 /** Each makes a producer send its results, and then terminate. */
 const endings = {
-  stop: (producer: Ref, to: Ref) => Effect.zipRight(ask(producer, produce(to)), stop(producer)),
-  halt: (producer: Ref, to: Ref) => Effect.zipRight(tell(producer, produce(to)), tell(producer, new S.Halt())),
-  crash: (producer: Ref, to: Ref) => Effect.zipRight(tell(producer, produce(to)), tell(producer, new S.Boom())),
-  drain: (producer: Ref, to: Ref) => Effect.zipRight(tell(producer, produce(to)), stop(producer))
+  stop: (producer: Ref, to: Ref) => Effect.andThen(ask(producer, produce(to)), stop(producer)),
+  halt: (producer: Ref, to: Ref) => Effect.andThen(tell(producer, produce(to)), tell(producer, new S.Halt())),
+  crash: (producer: Ref, to: Ref) => Effect.andThen(tell(producer, produce(to)), tell(producer, new S.Boom())),
+  drain: (producer: Ref, to: Ref) => Effect.andThen(tell(producer, produce(to)), stop(producer))
 }
 
 /** Expects that a slow watcher handles all results of a producer in order, and then the notification. */
@@ -135,7 +136,7 @@ const collects = (
   Effect.gen(function*() {
     const collector = yield* spawnCollector
     yield* ask(collector, new S.Follow({ ref: producer }))
-    yield* Effect.zipRight(ending(producer, collector), end(producer))
+    yield* Effect.andThen(ending(producer, collector), end(producer))
     const all = Effect.delay(Effect.orElseSucceed(list(collector), () => []), 50)
     yield* eventually(Effect.map(all, ({ length }) => length), count + 1)
     expect(yield* all).toEqual([...range(count), 0])
@@ -167,13 +168,13 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
   *"law 10: a full mailbox with `drop-oldest` keeps the last messages"({ blocked, letters, unblock }) {
     const ref = yield* blocked({ capacity: 2, overflow: "drop-oldest" })
     yield* add(ref, range(3))
-    const asker = yield* Effect.fork(list(ref))
+    const asker = yield* Effect.forkChild(list(ref))
     yield* letters(ref, "overflow Add", "overflow Add")
-    expect(yield* Effect.zipRight(unblock, Fiber.join(asker))).toEqual([3])
+    expect(yield* Effect.andThen(unblock, Fiber.join(asker))).toEqual([3])
   },
   *"laws 11, 45: a sender waits for a full mailbox, and continues when a stop interrupts the receiver"(stage) {
     const ref = yield* stage.blocked({ capacity: 1 })
-    const sender = yield* Effect.fork(add(ref, range(400)))
+    const sender = yield* Effect.forkChild(add(ref, range(400)))
     yield* stage.arrived
     expect(yield* isDone(sender)).toBe(false)
     yield* Effect.all([stop(ref, { within: 1 }), stop(ref, { within: 1 })], { concurrency: 2 })
@@ -183,10 +184,10 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
   *"laws 38, 46: without a drain, the waiting asks fail at a stop, and the messages are dead letters"(stage) {
     const ref = yield* stage.blocked({ drain: "dead-letter" })
     yield* add(ref, [1])
-    const asker = yield* Effect.fork(outcome(list(ref)))
+    const asker = yield* Effect.forkChild(outcome(list(ref)))
     yield* stage.arrived
-    const stopper = yield* Effect.fork(stop(ref, { within: "1 minute" }))
-    yield* Effect.zipRight(stage.arrived, stage.unblock)
+    const stopper = yield* Effect.forkChild(stop(ref, { within: "1 minute" }))
+    yield* Effect.andThen(stage.arrived, stage.unblock)
     expect(yield* Fiber.join(asker)).toBe("! ActorTerminated Stopped")
     yield* Fiber.join(stopper)
     yield* stage.letters(ref, "terminated Add", "terminated List")
@@ -200,8 +201,8 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
   },
   *"laws 14 to 18, 29: a crash loses only its message, also with a backoff, and notifies no watcher"(stage) {
     const ref = yield* stage.spawn({ restarts: 2, backoff: 5 })
-    const watcher = yield* Effect.fork(end(ref))
-    for (const n of [1, 2]) yield* Effect.zipRight(tell(ref, new S.Boom()), add(ref, [n, n]))
+    const watcher = yield* Effect.forkChild(end(ref))
+    for (const n of [1, 2]) yield* Effect.andThen(tell(ref, new S.Boom()), add(ref, [n, n]))
     expect(yield* list(ref)).toEqual([2, 2])
     yield* stage.letters(ref, "poison Boom", "poison Boom")
     yield* stage.heard("released", "released")
@@ -209,7 +210,7 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
   },
   *"laws 19, 27: one crash more than the intensity fails the asker and notifies each watcher"({ arrived, spawn }) {
     const ref = yield* spawn({ restarts: 1 })
-    const watchers = yield* Effect.fork(Effect.replicateEffect(end(ref), 3, { concurrency: 3 }))
+    const watchers = yield* Effect.forkChild(Effect.replicateEffect(end(ref), 3, { concurrency: 3 }))
     yield* arrived
     for (const _ of [1, 2]) {
       expect(yield* outcome(ask(ref, new S.Break()))).toBe("! ActorTerminated Failed TypeError: broken")
@@ -237,16 +238,16 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
   *"laws 34, 35, 37: an ask times out, a late answer is dropped, and a second answer is reported"(stage) {
     const ref = yield* stage.spawn()
     expect(yield* outcome(ask(ref, new S.Later(), 20))).toBe("! AskTimeout")
-    const asker = yield* Effect.fork(ask(ref, new S.Later()))
-    yield* Effect.zipRight(stage.arrived, tell(ref, new S.Open()))
+    const asker = yield* Effect.forkChild(ask(ref, new S.Later()))
+    yield* Effect.andThen(stage.arrived, tell(ref, new S.Open()))
     expect(yield* Fiber.join(asker)).toBe("first")
     yield* stage.letters(ref, "answered-twice Later")
   },
   *"law 36: an interruption withdraws a queued request, and reaches an interruptible handler"(stage) {
     const ref = yield* stage.blocked()
-    const queued = yield* Effect.fork(ask(ref, new S.Break()))
+    const queued = yield* Effect.forkChild(ask(ref, new S.Break()))
     yield* Effect.all([stage.arrived, Fiber.interrupt(queued), stage.arrived, stage.unblock])
-    const running = yield* Effect.fork(ask(ref, new S.Endless()))
+    const running = yield* Effect.forkChild(ask(ref, new S.Endless()))
     yield* Effect.all([stage.heard("began"), Fiber.interrupt(running), stage.heard("began", "left")])
     expect(yield* list(ref)).toEqual([])
   },
@@ -261,12 +262,12 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
   },
   *"laws 43, 59: a stash keeps the order, and asks that were given up leave it"({ arrived, spawn }) {
     const ref = yield* spawn({ capacity: 3 })
-    for (const n of range(5)) yield* Effect.zipRight(Effect.ignore(ask(ref, new S.Stashed({ n }), 5)), arrived)
+    for (const n of range(5)) yield* Effect.andThen(Effect.ignore(ask(ref, new S.Stashed({ n }), 5)), arrived)
     const askers = yield* Effect.forEach(
       [6, 7],
-      (n) => Effect.zipLeft(Effect.fork(ask(ref, new S.Stashed({ n }))), arrived)
+      (n) => Effect.tap(Effect.forkChild(ask(ref, new S.Stashed({ n }))), arrived)
     )
-    yield* Effect.zipRight(tell(ref, new S.Open()), Fiber.joinAll(askers))
+    yield* Effect.andThen(tell(ref, new S.Open()), Fiber.joinAll(askers))
     expect(yield* list(ref)).toEqual([6, 7])
   },
   *"laws 48, 62: a listed actor is the same object as its ref, and leaves before its watchers hear of its end"(
@@ -286,7 +287,7 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
     for (const [i, routee] of routees.entries()) {
       yield* eventually(Effect.orElseSucceed(list(routee), () => []), range(100).map((n) => 2 * n - 1 + i))
     }
-    yield* Effect.zipRight(stop(pool), heard("released", "released"))
+    yield* Effect.andThen(stop(pool), heard("released", "released"))
   },
   *"laws 51, 62: a ref reaches its actor from anywhere, and works in a Set"({ spawn, test }) {
     const [ref, other] = [yield* spawn(), yield* spawn()]
@@ -306,7 +307,7 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
     }))
     const route = [yield* spawn(), yield* ActorSystem.spawn(Relay), yield* spawn()]
     expect(yield* ask(route[0], new S.Via({ route }))).toBe(route[2])
-    const asker = yield* Effect.fork(ask(route[0], new S.Via({ route, hop: "never" })))
+    const asker = yield* Effect.forkChild(ask(route[0], new S.Via({ route, hop: "never" })))
     yield* Effect.all([heard("began"), Fiber.interrupt(asker), heard("began", "left")])
     expect(yield* ask(route[0], new S.Via({ route, hop: "crash" }))).toBe(route[2])
     yield* stop(route[2])
@@ -330,7 +331,7 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
     const ref = yield* spawn()
     const endless = ActorRef.stream(ref, new S.Numbers({ to: 1e9, fails: false }))
     yield* Effect.scoped(Effect.gen(function*() {
-      expect([...yield* Effect.flatten(Stream.toPull(endless))][0]).toBe(1)
+      expect([...yield* Effect.flatten(OldStream.toPull(endless))][0]).toBe(1)
       yield* Effect.delay(arrived, 20)
       expect(yield* ask(ref, new S.Produced())).toBeLessThanOrEqual(128)
     }))
@@ -342,10 +343,10 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
   *"law 66: a Sink waits for the mailbox, and fails when its actor terminates"({ arrived, blocked, unblock }) {
     const ref = yield* blocked({ capacity: 4 })
     const run = (to: number) => Stream.run(Stream.map(Stream.range(1, to), (n) => new S.Add({ n })), ActorRef.sink(ref))
-    const sender = yield* Effect.fork(run(400))
+    const sender = yield* Effect.forkChild(run(400))
     yield* arrived
     expect(yield* isDone(sender)).toBe(false)
-    yield* Effect.zipRight(unblock, Fiber.join(sender))
+    yield* Effect.andThen(unblock, Fiber.join(sender))
     yield* eventually(Effect.orElseSucceed(list(ref), () => []), range(400))
     yield* tell(ref, new S.Halt())
     expect(yield* outcome(run(1e9))).toContain("ActorTerminated")
@@ -395,7 +396,7 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
       Effect.flatMap(onThread(S.Producer, {}, pool), ({ ref }) => collects(collector, ref, endings.drain)),
       Effect.flatMap(
         onThread(S.Producer),
-        ({ kill, ref }) => collects(collector, ref, (_, to) => Effect.zipRight(ask(ref, produce(to)), kill))
+        ({ kill, ref }) => collects(collector, ref, (_, to) => Effect.andThen(ask(ref, produce(to)), kill))
       ),
       Effect.flatMap(onThread(S.Producer, restart), ({ ref }) => {
         const twice = (_: Ref, to: Ref) =>
@@ -411,9 +412,9 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
 describe.each(Object.entries(placements))("%s", (name, start) => {
   const scope = Effect.runSync(Scope.make())
   const run = <A, E>(effect: Effect.Effect<A, E>) =>
-    Effect.runPromise(Logger.withMinimumLogLevel(effect, LogLevel.None))
+    Effect.runPromise(Effect.provideService(effect, References.MinimumLogLevel, "None"))
   let system: Context.Context<ActorSystem.ActorSystem>
-  beforeAll(async () => void (system = await run(Scope.extend(start, scope))))
+  beforeAll(async () => void (system = await run(Scope.provide(start, scope))))
   afterAll(() => run(Scope.close(scope, Exit.void)))
 
   it.each(Object.entries(laws))("%s", (_, law) =>

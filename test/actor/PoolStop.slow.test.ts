@@ -9,7 +9,7 @@ import { a, Add, b, memory, sent, system } from "./remoteSupport.js"
 
 const limits = [{ within: 1_500, count: 1 }, { within: undefined, count: 3 }, { within: 60_000, count: 6 }]
 
-it.scoped.each(limits.flatMap((limit) => [{ ...limit, isRemote: false }, { ...limit, isRemote: true }]))(
+it.effect.each(limits.flatMap((limit) => [{ ...limit, isRemote: false }, { ...limit, isRemote: true }]))(
   "law 45: the deadline of a stop applies to the routees of a pool: %j",
   ({ count, isRemote, within }) =>
     Effect.gen(function*() {
@@ -25,7 +25,7 @@ it.scoped.each(limits.flatMap((limit) => [{ ...limit, isRemote: false }, { ...li
       yield* pass(250)
       yield* Effect.replicateEffect(ActorRef.tell(pool, new Add({ n: 1 })), 6)
       const caller = isRemote ? other : home
-      const stop = yield* Effect.fork(caller.stop(sent(pool, caller), { within }))
+      const stop = yield* Effect.forkChild(caller.stop(sent(pool, caller), { within }))
       yield* Effect.replicateEffect(pass(250), 30)
       expect([yield* isDone(stop), handled]).toEqual([true, 2 * count])
     })

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
-import * as Clock from "effect/Clock"
+import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -18,6 +18,8 @@ import { Dispatcher, type Turns } from "synod/actor/Dispatcher"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
 import { vi } from "vitest"
+import * as OldClock from "../old/Clock.js"
+import * as OldEffect from "../old/Effect.js"
 import { listen, pass as passOnTestClock, settle } from "./instances.js"
 
 const poison = vi.hoisted(() => {
@@ -67,7 +69,7 @@ type Words = Say | Fall | Tick | Ended | Get | Never
 /** The scenario runs on another clock: see `onPlainClock`. */
 let testClock: Clock.Clock
 
-const pass: typeof passOnTestClock = (duration) => Effect.withClock(passOnTestClock(duration), testClock)
+const pass: typeof passOnTestClock = (duration) => OldEffect.withClock(passOnTestClock(duration), testClock)
 
 /** A scenario with every feature that uses time. Its output depends only on the Effect Clock. */
 const scenario = Effect.gen(function*() {
@@ -81,7 +83,7 @@ const scenario = Effect.gen(function*() {
     initial: (self: Self<Words>) =>
       Effect.gen(function*() {
         instance++
-        const now = yield* Effect.clockWith((clock) => clock.currentTimeMillis)
+        const now = yield* OldEffect.clockWith((clock) => clock.currentTimeMillis)
         journal.push(`start ${instance} at ${now}`)
         yield* Effect.addFinalizer(() => Effect.sync(() => journal.push("released")))
         const ref = yield* Effect.orDie(self.spawn(child))
@@ -96,7 +98,7 @@ const scenario = Effect.gen(function*() {
       throw new Error("fell")
     },
     Tick: (n, { of }) =>
-      Effect.map(Effect.clockWith((clock) => clock.currentTimeMillis), (now) => {
+      Effect.map(OldEffect.clockWith((clock) => clock.currentTimeMillis), (now) => {
         journal.push(`${of} at ${now}`)
         return n
       }),
@@ -123,7 +125,7 @@ const scenario = Effect.gen(function*() {
   yield* ActorRef.tell(ref, new Say({ word: "slowly" }))
   yield* pass("1500 millis")
   note(yield* Effect.exit(ActorRef.ask(ref, new Get())))
-  const lapsing = yield* Effect.fork(
+  const lapsing = yield* Effect.forkChild(
     Effect.map(Effect.exit(ActorRef.ask(ref, new Never(), { timeout: "2 seconds" })), note)
   )
   for (let i = 0; i < 4; i++) yield* pass("500 millis")
@@ -137,9 +139,9 @@ const scenario = Effect.gen(function*() {
   for (let i = 0; i < 4; i++) yield* pass("500 millis")
   yield* ActorRef.tell(ref, new Say({ word: "slowly" }))
   yield* settle
-  const stopping = yield* Effect.fork(ActorSystem.stop(ref))
+  const stopping = yield* Effect.forkChild(ActorSystem.stop(ref))
   yield* pass("999 millis")
-  journal.push(stopping.unsafePoll() === null ? "the stop waits" : "the stop did not wait")
+  journal.push(stopping.pollUnsafe() === undefined ? "the stop waits" : "the stop did not wait")
   yield* pass("1 millis")
   yield* Fiber.join(stopping)
   return { journal, lives: events.map((event) => event._tag), letters: letters.map(({ reason }) => reason) }
@@ -199,10 +201,10 @@ const ownTurns: Turns = {
  * real timer, because a test that waits for it cannot move the time.
  */
 const onPlainClock = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
-  Effect.clockWith((clock) => {
+  OldEffect.clockWith((clock) => {
     testClock = clock
-    return Effect.withClock(effect, {
-      [Clock.ClockTypeId]: Clock.ClockTypeId,
+    return OldEffect.withClock(effect, {
+      [OldClock.ClockTypeId]: OldClock.ClockTypeId,
       currentTimeMillis: clock.currentTimeMillis,
       currentTimeNanos: clock.currentTimeNanos,
       unsafeCurrentTimeMillis: () => clock.unsafeCurrentTimeMillis(),
@@ -227,7 +229,7 @@ const run = (turns?: Turns) =>
     return { seen, ours: calls.filter((call) => call.includes(" from src/")), calls }
   })
 
-describe.sequential("law 57: the runtime never reads the real clock or real randomness", () => {
+describe("law 57: the runtime never reads the real clock or real randomness", () => {
   it.effect("with the default dispatcher the only callers are its turns of the event loop", () =>
     Effect.gen(function*() {
       const { calls, ours, seen } = yield* run()
@@ -242,7 +244,7 @@ describe.sequential("law 57: the runtime never reads the real clock or real rand
       ])
       // Effect's live Clock reads the replaced clock
       poison.calls.length = 0
-      yield* Clock.make().currentTimeMillis
+      yield* OldClock.make().currentTimeMillis
       expect(poison.calls).toEqual([expect.stringMatching(/^now from node_modules\/effect\//)])
       // and the runtime does not read a clock or randomness through Effect's live services
       expect(calls).not.toContain(poison.calls[0])

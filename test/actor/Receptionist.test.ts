@@ -1,11 +1,11 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as FastCheck from "fast-check"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import { Dispatcher, eventLoop } from "synod/actor/Dispatcher"
@@ -24,7 +24,7 @@ describe("receptionist", () => {
     "a stop": (ref) => ActorSystem.stop(ref),
     "a crash": (ref) => ActorRef.tell(ref, crash())
   }
-  it.scoped.each(Object.entries(ends))(
+  it.effect.each(Object.entries(ends))(
     "law 31, law 48: a terminated actor is no longer listed when its watchers are notified, after %s",
     ([, end]) =>
       Effect.gen(function*() {
@@ -36,7 +36,7 @@ describe("receptionist", () => {
         const look = new Do({ step: (n) => (seen.push(pathsOf(system.receptionist.unsafeFind(scribes))), n) })
         const watcher = yield* ActorSystem.spawn(scribe([], "w"))
         yield* ActorRef.tell(watcher, new Do({ step: (n, self) => (self.watch(ref, () => look), n) }))
-        const waits = yield* Effect.fork(Effect.zipRight(ActorSystem.await(ref), listed))
+        const waits = yield* Effect.forkChild(Effect.andThen(ActorSystem.await(ref), listed))
         yield* settle
         yield* end(ref)
         expect(yield* Fiber.join(waits)).toEqual([])
@@ -45,11 +45,11 @@ describe("receptionist", () => {
       }).pipe(local)
   )
 
-  it.scoped("law 48: two registrations of one ref are independent, and it is listed once", () =>
+  it.effect("law 48: two registrations of one ref are independent, and it is listed once", () =>
     Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(scribe([], "a"), { name: "a" })
       const scopes = [yield* Scope.make(), yield* Scope.make()]
-      for (const scope of scopes) yield* Scope.extend(Receptionist.register(scribes, ref), scope)
+      for (const scope of scopes) yield* Scope.provide(Receptionist.register(scribes, ref), scope)
       expect(yield* listed).toEqual(["/a"])
       yield* Scope.close(scopes[0]!, Exit.void)
       expect(yield* listed).toEqual(["/a"])
@@ -57,7 +57,7 @@ describe("receptionist", () => {
       expect(yield* listed).toEqual([])
     }).pipe(local))
 
-  it.scoped("an actor that registers itself in `initial` is not listed during a restart; a terminated actor cannot be registered again", () =>
+  it.effect("an actor that registers itself in `initial` is not listed during a restart; a terminated actor cannot be registered again", () =>
     Effect.gen(function*() {
       const system = yield* ActorSystem.ActorSystem
       const behavior = scribe([], "a", {
@@ -76,13 +76,13 @@ describe("receptionist", () => {
       expect(yield* listed).toEqual([])
     }).pipe(local))
 
-  it.scoped("changes: emits the current list and each change; a slow subscriber receives the last list", () =>
+  it.effect("changes: emits the current list and each change; a slow subscriber receives the last list", () =>
     Effect.gen(function*() {
       const heard: Array<ReadonlyArray<string>> = []
       yield* Effect.forkScoped(
         Stream.runForEach(
           Receptionist.changes(scribes),
-          (refs) => Effect.zipRight(Effect.sync(() => void heard.push(pathsOf(refs))), Effect.sleep("1 second"))
+          (refs) => Effect.andThen(Effect.sync(() => void heard.push(pathsOf(refs))), Effect.sleep("1 second"))
         )
       )
       yield* settle
@@ -129,14 +129,14 @@ describe("listings", () => {
         if (count === 0) announced.delete(key)
         else announced.set(key, count)
       })
-      let own: Array<{ readonly key: string; readonly ref: Ref; readonly scope: Scope.CloseableScope }> = []
+      let own: Array<{ readonly key: string; readonly ref: Ref; readonly scope: Scope.Closeable }> = []
       const words = new Map<string, ReadonlyArray<Ref>>()
       for (const one of commands) {
         switch (one.do) {
           case "register": {
             const scope = Effect.runSync(Scope.make())
             const registered = listings.register<Words>({ id: one.key, messages: [] }, mine[one.who]!)
-            Effect.runSync(Scope.extend(registered, scope))
+            Effect.runSync(Scope.provide(registered, scope))
             own.push({ key: one.key, ref: mine[one.who]!, scope })
             break
           }
@@ -180,12 +180,12 @@ describe("listings", () => {
 })
 
 // under the TestClock of Effect 4 each termination would have a turn of its own
-it.scopedLive("a reader of a long listing does not get a copy of it for each termination", () =>
+it.live("a reader of a long listing does not get a copy of it for each termination", () =>
   Effect.gen(function*() {
     const spawn = Effect.tap(ActorSystem.spawn(scribe([], "a")), (ref) => Receptionist.register(scribes, ref))
     const refs = yield* Effect.replicateEffect(spawn, 1_500)
     const lengths = Stream.map(Receptionist.changes(scribes), ({ length }) => length)
-    const reader = yield* Effect.fork(Stream.runCollect(Stream.takeUntil(lengths, (length) => length === 1_100)))
+    const reader = yield* Effect.forkChild(Stream.runCollect(Stream.takeUntil(lengths, (length) => length === 1_100)))
     yield* settle
     for (const ref of refs.slice(1_100)) yield* ActorSystem.stop(ref)
     expect((yield* Fiber.join(reader)).length).toBeLessThan(100)

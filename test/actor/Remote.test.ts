@@ -2,10 +2,10 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Exit from "effect/Exit"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
+import * as FastCheck from "fast-check"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
@@ -15,6 +15,7 @@ import * as Mailbox from "synod/actor/Mailbox"
 import * as Choice from "synod/core/Choice"
 import * as NodeId from "synod/core/NodeId"
 import * as FaultInjection from "synod/network/FaultInjection"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { Do, listen, local, pass, scribe, settle } from "./instances.js"
 import * as Support from "./remoteSupport.js"
@@ -62,25 +63,25 @@ const retained = (of: Support.System): ReadonlyArray<number> => {
 }
 
 describe("refs that cross the network", () => {
-  it.scoped("law 51: a ref that was encoded and decoded reaches the same actor; on its own node it is the original", () =>
+  it.effect("law 51: a ref that was encoded and decoded reaches the same actor; on its own node it is the original", () =>
     Effect.gen(function*() {
       const [here, there] = yield* pair()
       const ref = yield* here.spawn(counter(), { name: "c" })
       const schema = ActorRef.schema(counter())
       const on = (node: Support.System) => Effect.provideService(ActorSystem.ActorSystem, node)
-      const text = yield* Schema.encode(schema)(ref).pipe(on(here))
+      const text = yield* Schema.encodeEffect(schema)(ref).pipe(on(here))
       expect(text).toBe(`a/c#${ref.address.incarnation}`)
-      expect(yield* Schema.decode(schema)(text).pipe(on(here))).toBe(ref)
-      const far = yield* Schema.decode(schema)(text).pipe(on(there))
+      expect(yield* Schema.decodeEffect(schema)(text).pipe(on(here))).toBe(ref)
+      const far = yield* Schema.decodeEffect(schema)(text).pipe(on(there))
       expect(far.address).toEqual(ref.address)
-      expect(Equal.equals(far, yield* Schema.decode(schema)(text).pipe(on(there)))).toBe(true)
+      expect(Equal.equals(far, yield* Schema.decodeEffect(schema)(text).pipe(on(there)))).toBe(true)
       yield* tell(far, new Add({ n: 2 }))
       yield* tell(ref, new Add({ n: 1 }))
       expect(yield* ask(far, new Total())).toBe(3)
     }))
 
   it("addresses keep their value as text, whatever their names; other text is rejected", () => {
-    const schema = Schema.typeSchema(ActorRef.schema(counter()))
+    const schema = Schema.toType(ActorRef.schema(counter()))
     expect(Schema.is(schema)({ address: {} })).toBe(false)
     const address = FastCheck.record({
       node: FastCheck.constantFrom("a", "a/b", "%2F", "a#1", " é"),
@@ -95,7 +96,7 @@ describe("refs that cross the network", () => {
     }))
   })
 
-  it.scoped.each([false, true])(
+  it.effect.each([false, true])(
     "refs in messages and answers are bound to the receiving system (serialise: %s)",
     (serialise) =>
       Effect.gen(function*() {
@@ -128,7 +129,7 @@ describe("refs that cross the network", () => {
 })
 
 describe("asks between nodes", () => {
-  it.scoped("every outcome arrives as it does locally, also for a class made by Schema", () =>
+  it.effect("every outcome arrives as it does locally, also for a class made by Schema", () =>
     Effect.gen(function*() {
       const [here, there] = yield* pair({ serialise: true })
       const far = sent(yield* here.spawn(counter(), { name: "c" }), there)
@@ -138,11 +139,13 @@ describe("asks between nodes", () => {
       expect(told(yield* Effect.exit(ask(far, new Break())))).toBe("! ActorTerminated Failed TypeError: broken")
       expect(told(yield* Effect.exit(ask(far, new Total())))).toBe("! ActorTerminated NotFound")
       const small = yield* here.spawn(counter(), { mailbox: Mailbox.bounded(1, "fail"), shutdown: 0 })
-      const waits = yield* Effect.fork(
+      const waits = yield* Effect.forkChild(
         Effect.exit(ask(sent(small, there), new Wait({ kind: "never" }), { timeout: "9 seconds" }))
       )
       yield* settle
-      const queued = yield* Effect.fork(Effect.exit(ask(sent(small, there), new Total(), { timeout: "9 seconds" })))
+      const queued = yield* Effect.forkChild(
+        Effect.exit(ask(sent(small, there), new Total(), { timeout: "9 seconds" }))
+      )
       yield* settle
       expect(told(yield* Effect.exit(ask(sent(small, there), new Total())))).toBe("! MailboxFull")
       yield* pass("9 seconds")
@@ -152,14 +155,14 @@ describe("asks between nodes", () => {
       expect([...retained(here), ...retained(there)].every((size) => size === 0)).toBe(true)
     }))
 
-  it.scoped("law 36: interrupting the asker withdraws a waiting request, and interrupts an interruptible handler", () =>
+  it.effect("law 36: interrupting the asker withdraws a waiting request, and interrupts an interruptible handler", () =>
     Effect.gen(function*() {
       const [here, there] = yield* pair()
       let interrupted = 0
       const far = sent(yield* here.spawn(counter({ interrupted: () => interrupted++ }), { name: "c" }), there)
-      const runs = yield* Effect.fork(ask(far, new Wait({ kind: "yields" })))
+      const runs = yield* Effect.forkChild(ask(far, new Wait({ kind: "yields" })))
       yield* settle
-      const waits = yield* Effect.fork(ask(far, new Break()))
+      const waits = yield* Effect.forkChild(ask(far, new Break()))
       yield* settle
       yield* Fiber.interrupt(waits)
       yield* settle
@@ -173,11 +176,11 @@ describe("asks between nodes", () => {
       expect(retained(there)).toEqual([0, 0, 0, 0, 0])
     }))
 
-  it.scoped("law 34: an ask ends when the node of its target is lost, and immediately if the node is unreachable", () =>
+  it.effect("law 34: an ask ends when the node of its target is lost, and immediately if the node is unreachable", () =>
     Effect.gen(function*() {
       const { control, here, there } = yield* faulty()
       const far = sent(yield* here.spawn(counter(), { shutdown: 0 }), there)
-      const waits = yield* Effect.fork(Effect.exit(ask(far, new Wait({ kind: "never" }), { timeout: "1 minute" })))
+      const waits = yield* Effect.forkChild(Effect.exit(ask(far, new Wait({ kind: "never" }), { timeout: "1 minute" })))
       yield* settle
       yield* control.isolate(a)
       expect(told(yield* Effect.exit(ask(far, new Total())))).toBe("! ActorTerminated NodeLost")
@@ -211,7 +214,7 @@ describe("lost nodes", () => {
       }
     })
 
-  it.scoped("each watch is notified once of a termination, and not after unwatch; a terminated actor is reported as not found", () =>
+  it.effect("each watch is notified once of a termination, and not after unwatch; a terminated actor is reported as not found", () =>
     Effect.gen(function*() {
       const { heard, here, target, watch } = yield* watching()
       yield* watch
@@ -231,7 +234,7 @@ describe("lost nodes", () => {
       expect([...retained(other.here), ...retained(other.there)].every((size) => size === 0)).toBe(true)
     }))
 
-  it.scoped("law 32: a partition causes one NodeLost within the time limit; a suspicion that ends in time causes none", () =>
+  it.effect("law 32: a partition causes one NodeLost within the time limit; a suspicion that ends in time causes none", () =>
     Effect.gen(function*() {
       const { control, heard, there } = yield* watching()
       yield* pass("5 seconds")
@@ -249,7 +252,7 @@ describe("lost nodes", () => {
       expect(retained(there)).toEqual([0, 0, 0, 0, 0])
     }))
 
-  it.scoped("law 32: after a partition, messages from before it are dropped and new ones arrive", () =>
+  it.effect("law 32: after a partition, messages from before it are dropped and new ones arrive", () =>
     Effect.gen(function*() {
       const { control, here, target, there } = yield* watching()
       const far = sent(target, there)
@@ -269,14 +272,14 @@ describe("lost nodes", () => {
       ]])
     }))
 
-  it.scoped("messages to the actors of a node before its restart become dead letters", () =>
+  it.effect("messages to the actors of a node before its restart become dead letters", () =>
     Effect.gen(function*() {
       const network = yield* memory()
       const there = yield* system(network, b)
       const instance = yield* Scope.make()
       const spawned = Effect.flatMap(system(network, a), (here) => here.spawn(counter(), { name: "c" }))
-      const old = sent(yield* Scope.extend(spawned, instance), there)
-      const end = yield* Effect.fork(there.await(old))
+      const old = sent(yield* Scope.provide(spawned, instance), there)
+      const end = yield* Effect.forkChild(there.await(old))
       yield* settle
       yield* Scope.close(instance, Exit.void)
       expect((yield* Fiber.join(end)).reason._tag).toBe("Stopped")
@@ -294,7 +297,7 @@ describe("lost nodes", () => {
         .toEqual([late, late])
     }))
 
-  it.effect.prop(
+  property.effect(
     "law 1, law 4, law 27: on a network that loses, repeats and reorders frames, messages are handled in order and once, and each watch is notified once",
     [FastCheck.integer()],
     ([seed]) =>
@@ -318,7 +321,7 @@ describe("lost nodes", () => {
 })
 
 describe("undecodable messages", () => {
-  it.scoped("law 53: become dead letters and are counted, the asker is informed, and other messages continue", () =>
+  it.effect("law 53: become dead letters and are counted, the asker is informed, and other messages continue", () =>
     Effect.gen(function*() {
       class Other extends Actor.Request("Refuse", { payload: { why: Schema.Int }, success: Schema.Int }) {}
       class Foreign extends Actor.Message("Foreign") {}

@@ -3,6 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -32,17 +33,17 @@ describe("a declared failure", () => {
   class Pay extends Actor.Request("Pay", {
     payload: { index: Schema.Int },
     success: Schema.Void,
-    failure: Schema.Union(
+    failure: Schema.Union([
       Declined,
       Schema.Null,
-      Schema.Struct({ _tag: Schema.Literal("AskTimeout", "MailboxFull", "ActorTerminated") })
-    )
+      Schema.Struct({ _tag: Schema.Literals(["AskTimeout", "MailboxFull", "ActorTerminated"]) })
+    ])
   }) {}
   const Shop = Actor.make("shop", { messages: [Pay], initial: () => 0 }).on({
     Pay: (_, { index }) => Effect.fail(failures[index]!)
   })
 
-  it.scoped.each(failures.map((_, index) => index))(
+  it.effect.each(failures.map((_, index) => index))(
     "arrives with its class and its fields (%i)",
     (index) =>
       Effect.gen(function*() {
@@ -54,17 +55,17 @@ describe("a declared failure", () => {
   )
 })
 
-it.scoped("law 54: a span continues on another node, for asks, tells, and messages that wait for the mailbox", () =>
+it.effect("law 54: a span continues on another node, for asks, tells, and messages that wait for the mailbox", () =>
   Effect.gen(function*() {
     class Visit extends Actor.Message("Visit") {}
     class Parents extends Actor.Request("Parents", { success: Schema.Array(Schema.String) }) {}
-    const gate = yield* Effect.makeLatch()
+    const gate = yield* Latch.make()
     const parent = Effect.map(
       Effect.option(Effect.currentSpan),
       (span) => Option.getOrUndefined(Option.flatMap(span, ({ parent }) => parent))?.spanId ?? "none"
     )
     const Guide = Actor.make("guide", { messages: [Visit, Parents], initial: (): ReadonlyArray<string> => [] }).on({
-      Visit: (parents) => Effect.map(Effect.zipRight(gate.await, parent), (id) => [...parents, id]),
+      Visit: (parents) => Effect.map(Effect.andThen(gate.await, parent), (id) => [...parents, id]),
       Parents: (parents) => Effect.map(parent, (id) => Actor.reply([...parents, id], parents))
     })
     const network = Layer.succeed(Network.Network, yield* memory({ serialise: true }))
@@ -74,14 +75,14 @@ it.scoped("law 54: a span continues on another node, for asks, tells, and messag
         Context.get(ActorSystem.ActorSystem)
       ))
     const far = sent(yield* there!.spawn(Guide, { mailbox: Mailbox.bounded(2) }), here!)
-    const visits = Effect.zipRight(Effect.replicateEffect(Effect.suspend(() => tell(far, new Visit())), 6), Effect.void)
+    const visits = Effect.andThen(Effect.replicateEffect(Effect.suspend(() => tell(far, new Visit())), 6), Effect.void)
     const inSpan = <A, E>(effect: Effect.Effect<A, E>) =>
       Effect.withSpan(Effect.zip(Effect.map(Effect.currentSpan, ({ spanId }) => spanId), effect), "sender")
     const [first] = yield* inSpan(visits)
     yield* visits
     const [second] = yield* inSpan(visits)
-    const asked = yield* Effect.fork(inSpan(ask(far, new Parents())))
-    yield* Effect.zipRight(settle, gate.open)
+    const asked = yield* Effect.forkChild(inSpan(ask(far, new Parents())))
+    yield* Effect.andThen(settle, gate.open)
     const [third, parents] = yield* Fiber.join(asked)
     expect(parents).toEqual([...[first, "none", second].flatMap((id) => Array<string>(6).fill(id)), third])
   }))

@@ -1,10 +1,11 @@
 /** Back-pressure between nodes, and the messages that a node drops itself. */
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import * as FastCheck from "fast-check"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import type * as ActorSystem from "synod/actor/ActorSystem"
@@ -14,6 +15,7 @@ import * as Choice from "synod/core/Choice"
 import * as Codec from "synod/network/Codec"
 import * as FaultInjection from "synod/network/FaultInjection"
 import type * as Network from "synod/network/Network"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { isDone, pass, settle } from "./instances.js"
 import { a, Add, b, counter, letters, memory, pair, sent, type System, system, told, Total } from "./remoteSupport.js"
@@ -24,7 +26,7 @@ const window = 128
 /** An actor that records the numbers of its messages. It handles none until `open`. */
 const gated = (on: System, options: ActorSystem.SpawnOptions = {}) =>
   Effect.gen(function*() {
-    const gate = yield* Effect.makeLatch()
+    const gate = yield* Latch.make()
     const seen: Array<number> = []
     const behavior = Actor.make("gated", { messages: [Add, Total], initial: () => 0 }).on({
       Add: (count, { n }) => Effect.map(gate.await, () => (seen.push(n), count + 1)),
@@ -41,7 +43,7 @@ const flood = (ref: ActorRef.ActorRef<Add>, count: number) =>
   Effect.gen(function*() {
     const progress = { told: 0 }
     const one = (n: number) => Effect.map(tell(ref, new Add({ n })), () => progress.told++)
-    const fiber = yield* Effect.fork(Effect.forEach(upTo(count), one, { discard: true }))
+    const fiber = yield* Effect.forkChild(Effect.forEach(upTo(count), one, { discard: true }))
     yield* settle
     return { fiber, progress }
   })
@@ -55,7 +57,7 @@ const deadLetters = (...systems: ReadonlyArray<System>) =>
   Effect.map(Effect.forEach(systems, ({ stats }) => stats), (all) => all.reduce((n, one) => n + one.deadLetters, 0))
 
 describe("a tell to another node", () => {
-  it.scoped("waits for a full mailbox, while other actors and signals go on", () =>
+  it.effect("waits for a full mailbox, while other actors and signals go on", () =>
     Effect.gen(function*() {
       const [here, there] = yield* pair({ serialise: true })
       const { open, ref, seen } = yield* gated(there)
@@ -73,7 +75,7 @@ describe("a tell to another node", () => {
       expect(yield* deadLetters(here, there)).toBe(0)
     }))
 
-  it.scoped.each(["drop-newest", "drop-oldest", "fail"] as const)(
+  it.effect.each(["drop-newest", "drop-oldest", "fail"] as const)(
     "does not wait for the policy %s",
     (overflow) =>
       Effect.gen(function*() {
@@ -85,7 +87,7 @@ describe("a tell to another node", () => {
       })
   )
 
-  it.scoped.each(["the actor stops", "the node is lost"])(
+  it.effect.each(["the actor stops", "the node is lost"])(
     "continues when %s, and each message is accounted for",
     (end) =>
       Effect.gen(function*() {
@@ -93,16 +95,16 @@ describe("a tell to another node", () => {
         const [here, there] = [yield* system(decorated, a), yield* system(decorated, b)]
         const { open, ref, seen } = yield* gated(there)
         const { fiber } = yield* flood(sent(ref, here), 500)
-        if (end === "the actor stops") yield* Effect.zipRight(Effect.fork(here.stop(sent(ref, here))), pass(1))
-        else yield* Effect.zipRight(control.isolate(b), pass("7 seconds"))
+        if (end === "the actor stops") yield* Effect.andThen(Effect.forkChild(here.stop(sent(ref, here))), pass(1))
+        else yield* Effect.andThen(control.isolate(b), pass("7 seconds"))
         yield* Fiber.join(fiber)
-        yield* Effect.zipRight(open, pass(1))
+        yield* Effect.andThen(open, pass(1))
         const interrupted = end === "the actor stops" ? 1 : 0
         expect(500 - seen.length - (yield* deadLetters(here, there))).toBeLessThanOrEqual(interrupted)
       })
   )
 
-  it.effect.prop(
+  property.effect(
     "law 70: waits through a cut that the session outlasts, and so does a stream",
     [FastCheck.integer({ min: 1, max: 3_000 })],
     ([millis]) =>
@@ -111,9 +113,9 @@ describe("a tell to another node", () => {
         const [here, there] = [yield* system(decorated, a), yield* system(decorated, b)]
         const { open, ref, seen } = yield* gated(there)
         const { fiber } = yield* flood(sent(ref, here), 500)
-        const mayRead = yield* Effect.makeLatch()
+        const mayRead = yield* Latch.make()
         const numbers = ActorRef.stream(sent(yield* there.spawn(source), here), new Numbers())
-        const reader = yield* Effect.fork(Stream.runCount(Stream.tap(numbers, () => mayRead.await)))
+        const reader = yield* Effect.forkChild(Stream.runCount(Stream.tap(numbers, () => mayRead.await)))
         yield* Effect.all([settle, control.isolate(b), open, mayRead.open, pass(millis), control.heal])
         yield* pass("2 seconds")
         expect([yield* Fiber.join(reader), yield* isDone(fiber), seen]).toEqual([300, true, upTo(500)])
@@ -122,27 +124,27 @@ describe("a tell to another node", () => {
     { fastCheck: { numRuns: scaled(3) } }
   )
 
-  it.scoped("is not sent if its sender is interrupted while it waits", () =>
+  it.effect("is not sent if its sender is interrupted while it waits", () =>
     Effect.gen(function*() {
       const [here, there] = yield* pair()
       const { open, ref, seen } = yield* gated(there)
       const { fiber, progress } = yield* flood(sent(ref, here), 500)
       yield* Fiber.interrupt(fiber)
-      yield* Effect.zipRight(open, pass("1 second"))
+      yield* Effect.andThen(open, pass("1 second"))
       expect(seen).toEqual(upTo(progress.told))
     }))
 
-  it.scoped("is not overtaken by a stop, or by the termination of its sender", () =>
+  it.effect("is not overtaken by a stop, or by the termination of its sender", () =>
     Effect.gen(function*() {
       const [here, there] = yield* pair()
       const { open, ref, seen } = yield* gated(there, { drain: "process", shutdown: "1 minute" })
       yield* Fiber.join((yield* flood(sent(ref, here), 100)).fiber)
-      const stop = yield* Effect.fork(here.stop(sent(ref, here)))
+      const stop = yield* Effect.forkChild(here.stop(sent(ref, here)))
       yield* Effect.all([settle, open, Fiber.join(stop)])
       expect(seen).toEqual(upTo(100))
 
       const sender = yield* here.spawn(counter())
-      const gate = yield* Effect.makeLatch()
+      const gate = yield* Latch.make()
       const order: Array<number> = []
       const watcher = yield* there.spawn(
         Actor.make("watcher", { messages: [Add], initial: () => 0 }).on((self) => ({
@@ -158,7 +160,7 @@ describe("a tell to another node", () => {
       expect(order).toEqual(upTo(101))
     }))
 
-  it.effect.prop(
+  property.effect(
     "keeps its order and never waits forever, whatever frames are lost",
     [FastCheck.integer()],
     ([seed]) =>
@@ -177,7 +179,7 @@ describe("a tell to another node", () => {
     { fastCheck: { numRuns: scaled(4) } }
   )
 
-  it.scoped("waits while the network is busy, although its actors have room", () =>
+  it.effect("waits while the network is busy, although its actors have room", () =>
     Effect.gen(function*() {
       const [here, there] = yield* pair({ capacity: 16 })
       const refs = yield* Effect.forEach(upTo(100), () => there.spawn(counter()))
@@ -188,7 +190,7 @@ describe("a tell to another node", () => {
     }))
 })
 
-it.scoped("a burst of asks and of unsafeTell reaches an actor that keeps up, and overflows one that is stuck", () =>
+it.effect("a burst of asks and of unsafeTell reaches an actor that keeps up, and overflows one that is stuck", () =>
   Effect.gen(function*() {
     const [here, there] = yield* pair()
     const quick = sent(yield* there.spawn(counter(), { mailbox: Mailbox.bounded(4) }), here)
@@ -196,7 +198,7 @@ it.scoped("a burst of asks and of unsafeTell reaches an actor that keeps up, and
     expect(yield* ask(quick, new Total())).toBe(50)
     const stuck = sent((yield* gated(there)).ref, here)
     for (let n = 0; n < 50; n++) unsafeTell(stuck, new Add({ n }))
-    const asked = yield* Effect.fork(Effect.exit(ask(stuck, new Total())))
+    const asked = yield* Effect.forkChild(Effect.exit(ask(stuck, new Total())))
     yield* pass("100 millis")
     expect(told(yield* Fiber.join(asked))).toBe("! MailboxFull")
     expect(yield* deadLetters(there)).toBe(50 - 4 + 1)
@@ -235,7 +237,7 @@ describe("what a node drops itself", () => {
     return { full, here, there, sizes, far: sent(yield* there.spawn(store(sizes)), here) }
   })
 
-  it.scoped.each(["n", "名".repeat(100)])(
+  it.effect.each(["n", "名".repeat(100)])(
     "a listing that is larger than a message arrives (%#)",
     (name) =>
       Effect.gen(function*() {
@@ -250,7 +252,7 @@ describe("what a node drops itself", () => {
       })
   )
 
-  it.effect.prop(
+  property.effect(
     "a message that is too large is a dead letter, and takes no other with it",
     [FastCheck.array(FastCheck.constantFrom(0, 10, 900, 3_000, 5_000), { minLength: 20, maxLength: 200 })],
     ([lengths]) =>
@@ -266,7 +268,7 @@ describe("what a node drops itself", () => {
     { fastCheck: { numRuns: scaled(5) } }
   )
 
-  it.scoped("a request or an answer that is too large ends its ask at once", () =>
+  it.effect("a request or an answer that is too large ends its ask at once", () =>
     Effect.gen(function*() {
       const { far, here, there } = yield* narrow
       const error = "! ActorTerminated Failed RangeError: the message is larger than the network's limit of 4000 bytes"
@@ -275,7 +277,7 @@ describe("what a node drops itself", () => {
       expect([yield* deadLetters(here), yield* deadLetters(there)]).toEqual([1, 1])
     }))
 
-  it.scoped("a full buffer refuses messages and requests, and delays answers", () =>
+  it.effect("a full buffer refuses messages and requests, and delays answers", () =>
     Effect.gen(function*() {
       const { far, full, here } = yield* narrow
       const get = ask(far, new Get({ text: "", size: 1 }))
@@ -286,7 +288,7 @@ describe("what a node drops itself", () => {
       expect(told(yield* Effect.exit(get))).toBe("! MailboxFull")
       full.delete(a)
       full.add(b)
-      const delayed = yield* Effect.fork(get)
+      const delayed = yield* Effect.forkChild(get)
       yield* settle
       full.clear()
       yield* pass("1 second")

@@ -2,13 +2,11 @@
 import { expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
-import * as Runtime from "effect/Runtime"
+import * as References from "effect/References"
 import * as Schedule from "effect/Schedule"
+import * as FastCheck from "fast-check"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
@@ -33,7 +31,7 @@ const history = (script: Script, [here, there]: Pair) =>
     const mine = yield* there.spawn(Support.diary(notes))
     const supervision = Supervision.restart({ intensity: 2, period: "1 hour" })
     const far = Support.sent(yield* here.spawn(Support.counter(), { supervision }), there)
-    const end = yield* Effect.fork(there.await(far))
+    const end = yield* Effect.forkChild(there.await(far))
     // a late watcher on another node does not learn why an actor terminated
     const asked = (request: Support.Total | Support.Refuse | Support.Break) =>
       Effect.gen(function*() {
@@ -58,7 +56,7 @@ const history = (script: Script, [here, there]: Pair) =>
     return { seen, notes: notes.map((note) => note.split(" ")[0]), lost: (yield* here.stats).deadLetters - deadLetters }
   })
 
-it.scopedLive("law 52: a scenario has the same history in one system, over memory, with every message encoded, and over TCP", () =>
+it.live("law 52: a scenario has the same history in one system, over memory, with every message encoded, and over TCP", () =>
   Effect.gen(function*() {
     const local = Context.get(yield* Layer.build(ActorSystem.layerLocal()), ActorSystem.ActorSystem)
     const ports = { a: yield* freePort, b: yield* freePort }
@@ -74,7 +72,7 @@ it.scopedLive("law 52: a scenario has the same history in one system, over memor
       yield* Support.pair({ serialise: true }),
       [yield* Support.system(sockets[0], Support.a), yield* Support.system(sockets[1], Support.b)]
     ]
-    const run = Runtime.runPromise(yield* Effect.runtime())
+    const run = Effect.runPromiseWith(yield* Effect.context())
     const scripts = FastCheck.array(FastCheck.constantFrom(...commands), { maxLength: 12 })
     yield* Effect.promise(() =>
       FastCheck.assert(
@@ -85,4 +83,4 @@ it.scopedLive("law 52: a scenario has the same history in one system, over memor
         { numRuns: scaled(6, 40) }
       )
     )
-  }).pipe(Logger.withMinimumLogLevel(LogLevel.None)))
+  }).pipe(Effect.provideService(References.MinimumLogLevel, "None")))

@@ -2,15 +2,16 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
+import * as FastCheck from "fast-check"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as Receptionist from "synod/actor/Receptionist"
 import * as Choice from "synod/core/Choice"
 import * as NodeId from "synod/core/NodeId"
 import * as FaultInjection from "synod/network/FaultInjection"
 import type * as Network from "synod/network/Network"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { pass, settle } from "./instances.js"
 import { diary, memory, Note, sent, type System, system } from "./remoteSupport.js"
@@ -37,7 +38,7 @@ const enrol = (of: System, name: string, notes: Array<string> = []) =>
   Effect.tap(of.spawn(diary(notes), { name }), (ref) => of.receptionist.register(diaries, ref))
 
 describe("the receptionist between nodes", () => {
-  it.scoped("a registered actor is found and reachable on all nodes; a terminated one is not listed there when its watchers are notified", () =>
+  it.effect("a registered actor is found and reachable on all nodes; a terminated one is not listed there when its watchers are notified", () =>
     Effect.gen(function*() {
       const { systems: [a, b, c] } = yield* cluster()
       const notes: Array<string> = []
@@ -45,7 +46,7 @@ describe("the receptionist between nodes", () => {
       yield* settle
       for (const node of [a!, b!, c!]) expect(yield* listed(node)).toEqual(["a/x"])
       for (const far of yield* b!.receptionist.find(diaries)) yield* ActorRef.tell(far, new Note({ text: "hello" }))
-      const seen = yield* Effect.fork(Effect.zipRight(b!.await(sent(ref, b!)), listed(b!)))
+      const seen = yield* Effect.forkChild(Effect.andThen(b!.await(sent(ref, b!)), listed(b!)))
       yield* settle
       expect(notes).toEqual(["hello"])
       yield* a!.stop(ref)
@@ -53,7 +54,7 @@ describe("the receptionist between nodes", () => {
       expect(Exit.isFailure(yield* Effect.exit(b!.receptionist.register(diaries, sent(ref, b!))))).toBe(true)
     }))
 
-  it.scoped("an actor of another node is listed as soon as that node can be reached, and not before", () =>
+  it.effect("an actor of another node is listed as soon as that node can be reached, and not before", () =>
     Effect.gen(function*() {
       const network = yield* memory({ serialise: true })
       let isOpen = false
@@ -81,11 +82,11 @@ describe("the receptionist between nodes", () => {
       expect(notes).toEqual(["hello"])
     }))
 
-  it.scoped("law 49: the lists converge after a partition, and no empty key remains", () =>
+  it.effect("law 49: the lists converge after a partition, and no empty key remains", () =>
     Effect.gen(function*() {
       const { control, systems: [a, b, c] } = yield* cluster()
       const leaves = yield* Scope.make()
-      yield* Scope.extend(enrol(a!, "early"), leaves)
+      yield* Scope.provide(enrol(a!, "early"), leaves)
       yield* settle
       yield* control.isolate(nodes[0]!)
       yield* Scope.close(leaves, Exit.void)
@@ -109,7 +110,7 @@ describe("the receptionist between nodes", () => {
       }
     }))
 
-  it.effect.prop(
+  property.effect(
     "law 49: listings converge whatever the network loses, repeats and delays",
     [FastCheck.integer()],
     ([seed]) =>
@@ -118,7 +119,7 @@ describe("the receptionist between nodes", () => {
         const { control, systems } = yield* cluster({ choice: Choice.random(seed), faults })
         const scopes = yield* Effect.forEach(systems, () => Scope.make())
         for (const name of ["x", "y", "z"]) {
-          yield* Effect.forEach(systems, (node, i) => Scope.extend(enrol(node, name), scopes[i]!))
+          yield* Effect.forEach(systems, (node, i) => Scope.provide(enrol(node, name), scopes[i]!))
           yield* pass("300 millis")
         }
         yield* Scope.close(scopes[0]!, Exit.void)

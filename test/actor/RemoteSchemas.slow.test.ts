@@ -10,6 +10,7 @@ import * as Router from "synod/actor/Router"
 import * as FaultInjection from "synod/network/FaultInjection"
 import type * as Network from "synod/network/Network"
 import { logged } from "../network/logged.js"
+import * as OldSchema from "../old/Schema.js"
 import { settle } from "./instances.js"
 import { a, b, letters, memory, Note, type System, system, told } from "./remoteSupport.js"
 
@@ -37,7 +38,7 @@ const before = () => {
 
 /** The account in the next release. */
 const after = () => {
-  class Balance extends Schema.TaggedRequest<Balance>()("Balance", {
+  class Balance extends OldSchema.TaggedRequest<Balance>()("Balance", {
     payload: { note: Schema.optional(Schema.String), currency: Schema.String },
     success: Schema.Struct({ cents: Schema.Int, amount: Schema.Int }),
     failure: Schema.Struct({ why: Schema.String, code: Schema.Number })
@@ -70,7 +71,7 @@ const far = <M>({ address }: Pick<ActorRef.ActorRef<never>, "address">, to: Syst
 
 describe("actors of nodes with changed classes", () => {
   for (const serialise of [true, false]) {
-    it.scoped(`a message, its answer and its failure keep their meaning in both directions${serialise ? ", also as bytes" : ""}`, () =>
+    it.effect(`a message, its answer and its failure keep their meaning in both directions${serialise ? ", also as bytes" : ""}`, () =>
       Effect.gen(function*() {
         const [here, there] = yield* pair(yield* memory({ serialise }))
         const toYoung = far<InstanceType<typeof old.Deposit | typeof old.Balance>>(
@@ -104,7 +105,7 @@ describe("actors of nodes with changed classes", () => {
       }))
   }
 
-  it.scoped("an actor that was found through the receptionist decodes the messages too", () =>
+  it.effect("an actor that was found through the receptionist decodes the messages too", () =>
     Effect.gen(function*() {
       const [here, there] = yield* pair(yield* memory({ serialise: true }))
       const ref = yield* there.spawn(young.Account)
@@ -116,7 +117,7 @@ describe("actors of nodes with changed classes", () => {
     }))
 
   for (const strategy of ["round-robin", { hash: () => "" }] as const) {
-    it.scoped(`law: a router passes on the fields that its class lacks (${typeof strategy === "string" ? strategy : "hash"})`, () =>
+    it.effect(`law: a router passes on the fields that its class lacks (${typeof strategy === "string" ? strategy : "hash"})`, () =>
       Effect.gen(function*() {
         const [here, there] = yield* pair(yield* memory({ serialise: true }))
         const notes: Array<string | undefined> = []
@@ -136,7 +137,7 @@ describe("actors of nodes with changed classes", () => {
       }))
   }
 
-  it.scoped("an incompatible message fails with the difference: for the asker, in the dead letters, and in the log", () => {
+  it.effect("an incompatible message fails with the difference: for the asker, in the dead letters, and in the log", () => {
     const lines: Array<string> = []
     return Effect.gen(function*() {
       class Strict extends Actor.Request("Balance", { payload: { currency: Schema.Int }, success: Schema.Int }) {}
@@ -161,7 +162,7 @@ describe("actors of nodes with changed classes", () => {
     }).pipe(Effect.provide(logged(lines)))
   })
 
-  it.scoped("an answer that the asker's class does not allow fails the ask with the difference", () =>
+  it.effect("an answer that the asker's class does not allow fails the ask with the difference", () =>
     Effect.gen(function*() {
       class Strict extends Actor.Request("Balance", {
         payload: { currency: Schema.String },
@@ -174,7 +175,7 @@ describe("actors of nodes with changed classes", () => {
       )
     }))
 
-  it.scoped("a lost description is sent again", () =>
+  it.effect("a lost description is sent again", () =>
     Effect.gen(function*() {
       const { control, decorated } = yield* FaultInjection.make(yield* memory({ serialise: true }))
       const [here, there] = yield* pair(decorated)
@@ -183,7 +184,7 @@ describe("actors of nodes with changed classes", () => {
       yield* settle
       // the description and the message that follows it are lost
       yield* control.setLink(a, b, { loss: 1 })
-      yield* Effect.fork(ActorRef.ask(account, new old.Balance({ currency: "EUR" })))
+      yield* Effect.forkChild(ActorRef.ask(account, new old.Balance({ currency: "EUR" })))
       yield* settle
       yield* control.setLink(a, b, {})
       expect(told(yield* Effect.exit(ActorRef.ask(account, new old.Balance({ currency: "EUR" }))))).toMatch(

@@ -2,15 +2,16 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
+import * as FastCheck from "fast-check"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as Receptionist from "synod/actor/Receptionist"
 import * as NodeId from "synod/core/NodeId"
 import * as FaultInjection from "synod/network/FaultInjection"
 import * as Network from "synod/network/Network"
 import { serviceOf } from "../network/support.js"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { isDone, pass, settle } from "./instances.js"
 import { a, Add, b, counter, diary, letters, memory, Note, sent, system, told, Total } from "./remoteSupport.js"
@@ -39,7 +40,7 @@ const threads = Effect.suspend(() => {
 })
 
 describe("a session opens", () => {
-  it.scoped("with a node that starts long after it was given up", () =>
+  it.effect("with a node that starts long after it was given up", () =>
     Effect.gen(function*() {
       const network = yield* memory()
       let held: Array<() => void> | undefined = []
@@ -55,7 +56,7 @@ describe("a session opens", () => {
           }))
       }
       const here = yield* system(port, a, [b])
-      const early = yield* Effect.fork(here.await(here.refAt({ node: b, path: "/x", incarnation: 1 })))
+      const early = yield* Effect.forkChild(here.await(here.refAt({ node: b, path: "/x", incarnation: 1 })))
       yield* pass("14 seconds")
       expect((yield* Fiber.join(early)).reason._tag).toBe("NodeLost")
       const there = yield* system(network, b, [a])
@@ -67,7 +68,7 @@ describe("a session opens", () => {
       expect(yield* ask(far!, new Total())).toBe(0)
     }))
 
-  it.effect.prop(
+  property.effect(
     "after a partition heals over slow links, and stays open",
     [FastCheck.integer({ min: 0, max: 900 }), FastCheck.integer({ min: 0, max: 900 }), FastCheck.nat(4_000)],
     ([there, back, extra]) =>
@@ -82,8 +83,8 @@ describe("a session opens", () => {
         yield* pass(4_000 + extra)
         yield* control.heal
         yield* pass("9 seconds")
-        const end = yield* Effect.fork(one.await(sent(ref, one)))
-        const answer = yield* Effect.fork(Effect.exit(ask(sent(ref, one), new Total())))
+        const end = yield* Effect.forkChild(one.await(sent(ref, one)))
+        const answer = yield* Effect.forkChild(Effect.exit(ask(sent(ref, one), new Total())))
         yield* pass("3 seconds")
         expect(told(yield* Fiber.join(answer))).toBe("= 0")
         expect(yield* isDone(end)).toBe(false)
@@ -91,7 +92,7 @@ describe("a session opens", () => {
     { fastCheck: { numRuns: scaled(3) } }
   )
 
-  it.scoped("between nodes that met by a message, after they have lost each other", () =>
+  it.effect("between nodes that met by a message, after they have lost each other", () =>
     Effect.gen(function*() {
       const { control, decorated } = yield* FaultInjection.make(yield* memory())
       const [here, there] = [yield* system(decorated, a), yield* system(decorated, b)]
@@ -108,7 +109,7 @@ describe("a session opens", () => {
 })
 
 describe("a system that closes", () => {
-  it.scoped("sends its last messages, also before the handshake, and is missed at once", () =>
+  it.effect("sends its last messages, also before the handshake, and is missed at once", () =>
     Effect.gen(function*() {
       const network = yield* memory()
       const here = yield* system(network, a)
@@ -126,44 +127,44 @@ describe("a system that closes", () => {
       expect(yield* here.receptionist.find(counters)).toEqual([])
     }))
 
-  it.scoped("reports messages as dead letters if no session opens before the deadline", () =>
+  it.effect("reports messages as dead letters if no session opens before the deadline", () =>
     Effect.gen(function*() {
       const { decorated } = yield* FaultInjection.make(yield* memory(), { faults: { loss: 1 } })
       const ref = yield* Effect.flatMap(system(decorated, a), (here) => here.spawn(counter()))
       const scope = yield* Scope.make()
-      const job = yield* Scope.extend(system(decorated, b), scope)
+      const job = yield* Scope.provide(system(decorated, b), scope)
       const dead = yield* letters(job)
       yield* tell(sent(ref, job), new Add({ n: 1 }))
-      const closing = yield* Effect.fork(Scope.close(scope, Exit.void))
+      const closing = yield* Effect.forkChild(Scope.close(scope, Exit.void))
       yield* pass("5 seconds")
       yield* Fiber.join(closing)
       expect(dead.map(({ message, reason }) => [message, reason])).toEqual([[new Add({ n: 1 }), "unreachable"]])
     }))
 
-  it.effect.prop(
+  property.effect(
     "leaves no message of a sender unaccounted for, whenever it closes",
     [FastCheck.nat(40), FastCheck.boolean()],
     ([millis, waits]) =>
       Effect.gen(function*() {
         const { control, decorated } = yield* FaultInjection.make(yield* memory())
         const scope = yield* Scope.make()
-        const [here, there] = [yield* system(decorated, a), yield* Scope.extend(system(decorated, b), scope)]
+        const [here, there] = [yield* system(decorated, a), yield* Scope.provide(system(decorated, b), scope)]
         const notes: Array<string> = []
         const far = sent(yield* there.spawn(diary(notes)), here)
         const note = new Note({ text: "" })
-        yield* Effect.zipRight(tell(far, note), settle)
+        yield* Effect.andThen(tell(far, note), settle)
         yield* control.setLink(a, b, { delay: { _tag: "Constant", millis: 20 } })
         const one = waits ? tell(far, note) : Effect.sync(() => ActorRef.unsafeTell(far, note))
-        const sender = yield* Effect.fork(Effect.repeatN(one, 1_498))
+        const sender = yield* Effect.forkChild(Effect.repeat(one, { times: 1_498 }))
         yield* pass(millis)
         yield* Scope.close(scope, Exit.void)
-        yield* Effect.zipRight(Fiber.join(sender), settle)
+        yield* Effect.andThen(Fiber.join(sender), settle)
         expect(notes.length + (yield* here.stats).deadLetters + (yield* there.stats).deadLetters).toBe(1_500)
       }).pipe(Effect.scoped),
     { fastCheck: { numRuns: scaled(4), examples: [[0, true], [0, false]] } }
   )
 
-  it.scoped("costs the other nodes nothing afterwards, and little if it could not say goodbye", () =>
+  it.effect("costs the other nodes nothing afterwards, and little if it could not say goodbye", () =>
     Effect.gen(function*() {
       const { control, decorated: network } = yield* FaultInjection.make(yield* memory())
       const { counts, decorated } = counted(network)
@@ -191,10 +192,10 @@ describe("a system that closes", () => {
     }))
 })
 
-it.scoped("a thread is not lost while it is silent, but soon after its port has closed", () =>
+it.effect("a thread is not lost while it is silent, but soon after its port has closed", () =>
   Effect.gen(function*() {
     const ports = yield* Scope.make()
-    const [one, two] = yield* Scope.extend(threads, ports)
+    const [one, two] = yield* Scope.provide(threads, ports)
     let isComputing = false
     const computing: Network.NetworkService = {
       ...two!,
@@ -206,7 +207,7 @@ it.scoped("a thread is not lost while it is silent, but soon after its port has 
     }
     const [here, there] = [yield* system(one!, a), yield* system(computing, b)]
     const far = sent(yield* there.spawn(counter()), here)
-    const end = yield* Effect.fork(here.await(far))
+    const end = yield* Effect.forkChild(here.await(far))
     yield* ask(far, new Total())
     isComputing = true
     yield* pass("12 seconds")

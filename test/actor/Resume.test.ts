@@ -7,7 +7,10 @@ import { Count, crash, Do, local, Say, scribe, settle } from "./instances.js"
 
 /** Forks a fiber that records its interruption. */
 const background = (journal: Array<string>, name: string) =>
-  Effect.as(Effect.fork(Effect.onInterrupt(Effect.never, () => Effect.sync(() => void journal.push(`-${name}`)))), 0)
+  Effect.as(
+    Effect.forkChild(Effect.onInterrupt(Effect.never, () => Effect.sync(() => void journal.push(`-${name}`)))),
+    0
+  )
 
 const decided = (decide: () => Supervision.Directive) => Supervision.restart({ decide })
 
@@ -19,8 +22,8 @@ describe("a resumed actor", () => {
         const behavior = scribe(journal, "a", { initial: () => background(journal, "first") })
         const ref = yield* ActorSystem.spawn(behavior, { supervision })
         const forking = new Do({ step: () => background(journal, "second") })
-        const die = Effect.zipRight(Effect.yieldNow(), Effect.die("late"))
-        const dying = new Do({ step: () => Effect.zipRight(background(journal, "orphan"), die) })
+        const die = Effect.andThen(Effect.yieldNow, Effect.die("late"))
+        const dying = new Do({ step: () => Effect.andThen(background(journal, "orphan"), die) })
         for (const message of [forking, crash(), dying, crash(), new Say({ word: "on" })]) {
           yield* ActorRef.tell(ref, message)
           yield* settle

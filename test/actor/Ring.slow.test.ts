@@ -1,6 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { Ring } from "synod/actor/internal/Ring"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 
 type Command = { readonly op: "push" | "unshift"; readonly value: number } | { readonly op: "shift" } | {
@@ -50,7 +51,7 @@ const onRing = (ring: Ring<number>, command: Command): number | undefined => {
 }
 
 describe("Ring", () => {
-  it.prop(
+  property(
     "does what an array does, across growth and wrap-around",
     [FastCheck.array(command, { maxLength: 400, size: "max" })],
     ([commands]) => {

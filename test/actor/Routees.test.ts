@@ -13,9 +13,15 @@ import { local, pass } from "./instances.js"
 import { a, b, memory, Note, sent, system } from "./remoteSupport.js"
 
 class Old extends Actor.Message("Point", { x: Schema.Int }) {}
-class New extends Actor.Message("Point", { x: Schema.Int, y: Schema.optionalWith(Schema.Int, { default: () => 7 }) }) {}
+class New extends Actor.Message("Point", {
+  x: Schema.Int,
+  y: Schema.Int.pipe(
+    Schema.withDecodingDefaultType(Effect.succeed(7)),
+    Schema.withConstructorDefault(Effect.succeed(7))
+  )
+}) {}
 
-it.scoped.each(["topic", "broadcast", "round-robin", "hash"] as const)(
+it.effect.each(["topic", "broadcast", "round-robin", "hash"] as const)(
   "each receiver decodes with its own classes: %s",
   (way) =>
     Effect.gen(function*() {
@@ -49,14 +55,14 @@ it.scoped.each(["topic", "broadcast", "round-robin", "hash"] as const)(
     })
 )
 
-it.scoped("a pool drains for as long as its `shutdown` allows", () =>
+it.effect("a pool drains for as long as its `shutdown` allows", () =>
   Effect.gen(function*() {
     let handled = 0
     const Slow = Actor.make("slow", { messages: [Note], initial: () => 0 })
       .on({ Note: () => Effect.map(Effect.sleep("1 second"), () => ++handled) })
     const pool = yield* Router.pool(Slow, { size: 2, strategy: "round-robin", drain: "process", shutdown: "1 minute" })
     for (let n = 0; n < 20; n++) yield* ActorRef.tell(pool, new Note({ text: "" }))
-    const stop = yield* Effect.fork(ActorSystem.stop(pool))
+    const stop = yield* Effect.forkChild(ActorSystem.stop(pool))
     for (let n = 0; n < 12; n++) yield* pass("1 second")
     yield* Fiber.join(stop)
     expect(handled).toBe(20)

@@ -11,6 +11,7 @@ import * as Receptionist from "synod/actor/Receptionist"
 import * as Router from "synod/actor/Router"
 import type { Self } from "synod/actor/Self"
 import { logged } from "../network/logged.js"
+import * as OldRandom from "../old/Random.js"
 import { failureOf, isDone, listen, local, pass, settle } from "./instances.js"
 
 const { ask, tell, unsafeTell } = ActorRef
@@ -59,7 +60,7 @@ describe("routers", () => {
       }
     }).pipe(local))
 
-  it.scoped("law 50: a key keeps its routee; when a routee leaves or returns, only its keys move", () =>
+  it.effect("law 50: a key keeps its routee; when a routee leaves or returns, only its keys move", () =>
     Effect.gen(function*() {
       const workers = Receptionist.key("workers", worker([]))
       const join = (name: string) =>
@@ -84,7 +85,7 @@ describe("routers", () => {
       expect(yield* places).toEqual(before)
     }).pipe(local))
 
-  it.scoped("law 50: every strategy skips a terminated routee, from the moment when it is stopped", () =>
+  it.effect("law 50: every strategy skips a terminated routee, from the moment when it is stopped", () =>
     Effect.gen(function*() {
       for (const strategy of ["round-robin", "random", byId] as const) {
         const workers = Receptionist.key(`workers ${JSON.stringify(strategy)}`, worker([]))
@@ -93,7 +94,7 @@ describe("routers", () => {
         const router = yield* Router.group(workers, { strategy })
         yield* tell(refs[0]!, new Nap())
         yield* settle
-        const stop = yield* Effect.fork(ActorSystem.stop(refs[0]!)) // it is still registered while it stops
+        const stop = yield* Effect.forkChild(ActorSystem.stop(refs[0]!)) // it is still registered while it stops
         yield* settle
         const names = yield* Effect.forEach(keys.slice(0, 30), (id) => ask(router, new Who({ id })))
         expect(new Set(names).size).toBe(2)
@@ -108,7 +109,7 @@ describe("routers", () => {
         Effect.gen(function*() {
           const pool = yield* Router.pool(worker([]), { size: 3, strategy: "random" })
           return yield* Effect.forEach(keys, (id) => ask(pool, new Who({ id })))
-        }).pipe(Effect.withRandom(Random.make(seed)))
+        }).pipe(Effect.provideService(Random.Random, OldRandom.make(seed)))
       const names = yield* run("one")
       for (const count of jobsOf(names).values()) expect(count).toBeGreaterThan(60)
       expect(yield* run("one")).toEqual(names)
@@ -126,7 +127,7 @@ describe("routers", () => {
       yield* tell(pool, new Nap())
       yield* settle
       yield* tell(pool, job("2"))
-      const third = yield* Effect.fork(tell(pool, job("3")))
+      const third = yield* Effect.forkChild(tell(pool, job("3")))
       yield* settle
       expect(yield* isDone(third)).toBe(false)
       yield* pass("1 second")
@@ -153,7 +154,7 @@ describe("routers", () => {
       expect(yield* ActorSystem.await(pool)).toMatchObject({ address: { path: "/pool" }, reason: { _tag: "Stopped" } })
     }).pipe(local))
 
-  it.scoped("without a routee, or if `hash` throws, a told message becomes a dead letter and an ask fails", () =>
+  it.effect("without a routee, or if `hash` throws, a told message becomes a dead letter and an ask fails", () =>
     Effect.gen(function*() {
       const letters = yield* listen((system) => system.deadLetters)
       const empty = yield* Router.group(Receptionist.key("nobody", worker([])), { strategy: "round-robin" })

@@ -9,17 +9,18 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import * as OldSchema from "../old/Schema.js"
 import { failureOf, listen, local, settle } from "./instances.js"
 
 class Deposit extends Schema.TaggedClass<Deposit>()("Deposit", { amount: Schema.Int }) {}
 class Poor extends Schema.TaggedError<Poor>()("Poor", { missing: Schema.Int }) {}
-class Withdraw extends Schema.TaggedRequest<Withdraw>()("Withdraw", {
-  payload: { amount: Schema.Int, how: Schema.Literal("plain", "effect", "later") },
+class Withdraw extends OldSchema.TaggedRequest<Withdraw>()("Withdraw", {
+  payload: { amount: Schema.Int, how: Schema.Literals(["plain", "effect", "later"]) },
   success: Schema.Int,
   failure: Poor
 }) {}
 class Break
-  extends Schema.TaggedRequest<Break>()("Break", { payload: {}, success: Schema.Int, failure: Schema.Never })
+  extends OldSchema.TaggedRequest<Break>()("Break", { payload: {}, success: Schema.Int, failure: Schema.Never })
 {}
 class Settle extends Actor.Message("Settle") {}
 type Words = Deposit | Withdraw | Break | Settle
@@ -34,9 +35,9 @@ const bank = (owed: Array<Withdraw> = []) =>
       }
       const { amount, how } = request
       const poor = Effect.fail(new Poor({ missing: amount - balance }))
-      if (amount > balance) return how === "plain" ? poor : Effect.zipRight(Effect.yieldNow(), poor)
+      if (amount > balance) return how === "plain" ? poor : Effect.andThen(Effect.yieldNow, poor)
       const reply = Actor.reply(balance - amount, balance - amount)
-      return how === "plain" ? reply : Effect.as(Effect.yieldNow(), reply)
+      return how === "plain" ? reply : Effect.as(Effect.yieldNow, reply)
     },
     Break: (): Actor.Reply<number, number> => {
       throw new Error("broken")
@@ -68,12 +69,12 @@ describe("messages made by Schema.TaggedClass and Schema.TaggedRequest", () => {
     Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(bank())
       yield* ActorRef.tell(ref, new Deposit({ amount: 2 }))
-      const asking = yield* Effect.fork(Effect.all(
+      const asking = yield* Effect.forkChild(Effect.all(
         [withdraw(1, "later"), withdraw(9, "later")].map((request) => Effect.exit(ActorRef.ask(ref, request))),
         { concurrency: "unbounded" }
       ))
       yield* settle
-      expect(asking.unsafePoll()).toBeNull()
+      expect(asking.pollUnsafe()).toBeUndefined()
       yield* ActorRef.tell(ref, new Settle())
       const [paid, refused] = yield* Fiber.join(asking)
       expect(paid).toEqual(Exit.succeed(2))

@@ -7,11 +7,10 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
-import * as Supervisor from "effect/Supervisor"
+import * as FastCheck from "fast-check"
 import { AsyncLocalStorage } from "node:async_hooks"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
@@ -23,14 +22,16 @@ import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
 import { Deterministic } from "synod/testing"
 import { vi } from "vitest"
-import * as Fibers from "../../src/edition/Fibers.js"
+import { interrupt } from "../../src/fibers/resumption.js"
+import * as OldSupervisor from "../old/Supervisor.js"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { turn } from "../virtualTime.js"
 import { Count, Do, hold, listen, local, Say, scribe, settle, type Step } from "./instances.js"
 
-class Given extends Context.Tag("test/Given")<Given, number>() {}
-class Missing extends Context.Tag("test/Missing")<Missing, number>() {}
-class Preset extends Context.Reference<Preset>()("test/Preset", { defaultValue: () => 5 }) {}
+class Given extends Context.Service<Given, number>()("test/Given") {}
+class Missing extends Context.Service<Missing, number>()("test/Missing") {}
+const Preset = Context.Reference("test/Preset", { defaultValue: () => 5 })
 
 class Told extends Actor.Message("Told", { at: Schema.Int }) {}
 class Asked
@@ -71,10 +72,10 @@ const rare = {
   stops: (n, { self }) => Effect.as(Effect.sync(() => self.stop()), n),
   interruptedLast: (n) =>
     Effect.sync(() => {
-      Fibers.interrupt(Fibers.current()!)
+      interrupt(Fiber.getCurrent()!)
       return n
     }),
-  interrupted: (n) => Effect.as(Effect.sync(() => Fibers.interrupt(Fibers.current()!)), n)
+  interrupted: (n) => Effect.as(Effect.sync(() => interrupt(Fiber.getCurrent()!)), n)
 } satisfies Record<string, Part>
 
 const leaves: Record<string, Part> = { ...usual, ...rare }
@@ -82,8 +83,8 @@ const leaves: Record<string, Part> = { ...usual, ...rare }
 const joins: Record<string, (a: Part, b: Part) => Part> = {
   flatMap: (a, b) => (n, world) => Effect.flatMap(a(n, world), (m) => b(world.see(m), world)),
   tap: (a, b) => (n, world) => Effect.suspend(() => Effect.tap(a(n, world), (m) => b(m, world))),
-  catchAll: (a, b) => (n, world) => Effect.catchAll(a(n, world), () => b(n, world)),
-  catchAllCause: (a, b) => (n, world) => Effect.catchAllCause(a(n, world), () => b(n, world)),
+  catchAll: (a, b) => (n, world) => Effect.catch(a(n, world), () => b(n, world)),
+  catchAllCause: (a, b) => (n, world) => Effect.catchCause(a(n, world), () => b(n, world)),
   provide: (a, b) => (n, world) => Effect.flatMap(a(n, world), (m) => Effect.provideService(b(n, world), Given, m)),
   gen: (a, b) => (n, world) =>
     Effect.gen(function*() {
@@ -125,7 +126,7 @@ const history = (commands: ReadonlyArray<Command>, options: ActorSystem.SpawnOpt
       }
     }).on((self) => {
       const see = (n: number) => {
-        journal.push(`${n} ${Fibers.current() === (self.ref as unknown as Cell).fiber}`)
+        journal.push(`${n} ${Fiber.getCurrent() === (self.ref as unknown as Cell).fiber}`)
         return n
       }
       const tell = (n: number) => ActorRef.tell(other, new Say({ word: String(n) }))
@@ -144,13 +145,13 @@ const history = (commands: ReadonlyArray<Command>, options: ActorSystem.SpawnOpt
       } else ActorRef.unsafeTell(ref, new Told({ at }))
       if (pauses) yield* turn
     }
-    yield* Effect.zipRight(settle, settle)
+    yield* Effect.andThen(settle, settle)
     return {
       journal: [...journal],
       events: events.map(({ _tag, cause }) => [_tag, cause && textOf(cause)]),
       letters: letters.map(({ message, reason }) => [reason, message])
     }
-  }).pipe(Effect.scoped, Effect.provide(Logger.remove(Logger.defaultLogger)))
+  }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
 
 const traced = Effect.provide(ActorSystem.layerLocal({ tracing: true }))
 
@@ -169,7 +170,7 @@ const wakes = (step: Step, wait = settle) =>
   })
 
 describe("the short path", () => {
-  it.live.prop("gives the same history as the fiber", [
+  property.live("gives the same history as the fiber", [
     FastCheck.array(FastCheck.tuple(plans(3), FastCheck.boolean(), FastCheck.boolean()), {
       minLength: 1,
       maxLength: 6
@@ -193,7 +194,7 @@ describe("the short path", () => {
       )
       expect(yield* local(run)).toBe(false)
       expect(yield* traced(run)).toBe(true)
-      expect(yield* Effect.supervised(local(run), yield* Supervisor.track)).toBe(true)
+      expect(yield* Effect.withSupervisor(local(run), yield* OldSupervisor.track)).toBe(true)
     }))
 
   it.live("runs in some schedules of a simulation, and the fiber in others", () =>
@@ -219,7 +220,7 @@ describe("the short path", () => {
         ActorRef.unsafeTell(ref, new Do({ step: () => Effect.flatMap(Effect.void, () => result as never) }))
         const { reason } = yield* ActorSystem.await(ref)
         expect(reason._tag === "Failed" && textOf(reason.cause)).toContain("Not a valid effect")
-      }).pipe(local, Effect.provide(Logger.remove(Logger.defaultLogger)))
+      }).pipe(local, Effect.provide(Logger.layer([])))
   )
 
   it.live("sees the same AsyncLocalStorage as the fiber", () =>
@@ -232,7 +233,7 @@ describe("the short path", () => {
         storage.run("sender", () => ActorRef.unsafeTell(ref, new Do({ step })))
         yield* settle
       })
-      yield* Effect.zipRight(local(run), traced(run))
+      yield* Effect.andThen(local(run), traced(run))
       storage.disable()
       expect(seen).toEqual([seen[1], seen[1]])
     }))
@@ -242,11 +243,11 @@ describe("an asker that nothing observes", () => {
   it.live("interrupts an interruptible handler when it leaves", () =>
     Effect.gen(function*() {
       const journal: Array<string> = []
-      const work = Effect.scoped(Effect.zipRight(hold(journal, "work"), Effect.never))
+      const work = Effect.scoped(Effect.andThen(hold(journal, "work"), Effect.never))
       const ref = yield* ActorSystem.spawn(
         Actor.make("one", { messages: [Count], initial: () => 0 }).on({ Count: () => Actor.interruptible(work) })
       )
-      const asker = yield* Effect.fork(ActorRef.ask(ref, new Count(), { timeout: "1 hour" }))
+      const asker = yield* Effect.forkChild(ActorRef.ask(ref, new Count(), { timeout: "1 hour" }))
       yield* settle
       yield* Fiber.interrupt(asker)
       yield* settle
@@ -259,13 +260,13 @@ describe("an asker that nothing observes", () => {
       const ref = yield* ActorSystem.spawn(
         Actor.make("one", { messages: [Count], initial: () => 0 }).on({
           Count: (n) => {
-            Fibers.interrupt(asker)
+            interrupt(asker)
             return Actor.reply(n, n)
           }
         })
       )
       const cleanup = Effect.map(turn, (value) => journal.push(value))
-      const asker = yield* Effect.fork(Effect.onInterrupt(ActorRef.ask(ref, new Count()), () => cleanup))
+      const asker = yield* Effect.forkChild(Effect.onInterrupt(ActorRef.ask(ref, new Count()), () => cleanup))
       yield* settle
       expect(journal).toEqual([undefined])
     }).pipe(local))

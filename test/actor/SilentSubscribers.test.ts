@@ -51,7 +51,7 @@ const cluster = Effect.gen(function*() {
 })
 
 describe("a node that stops answering", () => {
-  it.scoped.each(
+  it.effect.each(
     [
       ["stalled", "its own", 1_000, 0],
       ["stalled", "its own", 300, 100_000],
@@ -69,7 +69,7 @@ describe("a node that stops answering", () => {
           : on(publisher)(Topic.subscribe(news, sent(ref, publisher)))
         yield* during(1_000)
         link.state = state
-        yield* Effect.fork(publish(numbers(count).map((text) => text.padEnd(bytes))))
+        yield* Effect.forkChild(publish(numbers(count).map((text) => text.padEnd(bytes))))
         yield* during(900)
         expect(heardNear.map((text) => text.trim())).toEqual(numbers(count))
         const { deadLetters } = yield* publisher.stats
@@ -79,7 +79,7 @@ describe("a node that stops answering", () => {
       })
   )
 
-  it.scoped("loses nothing in a short pause, and no tell overtakes what was published", () =>
+  it.effect("loses nothing in a short pause, and no tell overtakes what was published", () =>
     Effect.gen(function*() {
       const { far, link, publish, publisher, resume } = yield* cluster
       const heard: Array<string> = []
@@ -88,7 +88,7 @@ describe("a node that stops answering", () => {
       yield* during(1_000)
       link.state = "stalled"
       const last = ActorRef.tell(sent(ref, publisher), new Note({ text: "500" }))
-      yield* Effect.fork(Effect.zipRight(publish(numbers(500)), last))
+      yield* Effect.forkChild(Effect.andThen(publish(numbers(500)), last))
       yield* during(1_000)
       resume()
       yield* during(500)
@@ -96,7 +96,7 @@ describe("a node that stops answering", () => {
     }))
 })
 
-it.scoped("a publisher waits for a full mailbox while its node answers, and no longer", () =>
+it.effect("a publisher waits for a full mailbox while its node answers, and no longer", () =>
   Effect.gen(function*() {
     const { far, heardNear, link, publish, publisher } = yield* cluster
     const stuck = Actor.make("stuck", { messages: [Note], initial: () => 0 }).on({
@@ -104,7 +104,7 @@ it.scoped("a publisher waits for a full mailbox while its node answers, and no l
     })
     yield* on(far)(Topic.subscribe(news, yield* far.spawn(stuck, { mailbox: Mailbox.bounded(4), shutdown: 0 })))
     yield* during(1_000)
-    yield* Effect.fork(publish(numbers(1_000)))
+    yield* Effect.forkChild(publish(numbers(1_000)))
     yield* during(3_000)
     expect(heardNear.length).toBeLessThan(200)
     expect(yield* publisher.stats).toMatchObject({ deadLetters: 0 })

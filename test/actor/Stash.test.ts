@@ -1,16 +1,17 @@
 /** Messages that an actor sets aside and handles later. */
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
+import * as FastCheck from "fast-check"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { deadLetters, settle } from "./support.js"
 
@@ -66,7 +67,7 @@ const tellAll = (ref: ActorRef.ActorRef<Words>, messages: ReadonlyArray<Words>) 
 }
 
 describe("stash", () => {
-  it.scoped("law 43: stashed messages are handled in the order of arrival, before newer ones", () =>
+  it.effect("law 43: stashed messages are handled in the order of arrival, before newer ones", () =>
     local(Effect.gen(function*() {
       const seen: Array<number> = []
       const ref = yield* ActorSystem.spawn(door(seen))
@@ -75,7 +76,7 @@ describe("stash", () => {
       expect(seen).toEqual([1, 2, 3, 4])
     })))
 
-  it.effect.prop(
+  property.effect(
     "law 43: whatever the actors do, the items are handled in the order sent, each once, restashed or not",
     [
       FastCheck.array(FastCheck.constantFrom("item", "item", "item", "open", "shut"), { maxLength: 60 }),
@@ -96,7 +97,7 @@ describe("stash", () => {
     { fastCheck: { numRuns: scaled(20, 60) } }
   )
 
-  it.scoped("law 43: an unstashed message can be stashed again", () =>
+  it.effect("law 43: an unstashed message can be stashed again", () =>
     local(Effect.gen(function*() {
       const order: Array<string> = []
       let round = 0
@@ -121,7 +122,7 @@ describe("stash", () => {
     })))
 
   for (const effectful of [false, true]) {
-    it.scoped(`law 43: stashed messages count towards the capacity, and a full stash is reported by ${effectful ? "the error StashFull" : "false"}`, () =>
+    it.effect(`law 43: stashed messages count towards the capacity, and a full stash is reported by ${effectful ? "the error StashFull" : "false"}`, () =>
       local(Effect.gen(function*() {
         const letters = yield* deadLetters
         const [seen, refused]: [Array<number>, Array<number>] = [[], []]
@@ -145,7 +146,7 @@ describe("stash", () => {
   }
 
   for (const effectful of [false, true]) {
-    it.scoped(`law 43: a stash without room changes nothing (${effectful ? "effectful" : "plain"})`, () =>
+    it.effect(`law 43: a stash without room changes nothing (${effectful ? "effectful" : "plain"})`, () =>
       local(Effect.gen(function*() {
         const [seen, refused]: [Array<number>, Array<number>] = [[], []]
         const ref = yield* ActorSystem.spawn(
@@ -161,7 +162,7 @@ describe("stash", () => {
                 return state
               }
               return self.stash(item).pipe(
-                Effect.repeatN(2),
+                Effect.repeat({ times: 2 }),
                 Effect.catchTag("StashFull", (error) => Effect.sync(() => void refused.push(error.capacity))),
                 Effect.as(state)
               )
@@ -180,7 +181,7 @@ describe("stash", () => {
       })))
   }
 
-  it.scoped("law 43: a stashed message counts immediately, not after the batch", () =>
+  it.effect("law 43: a stashed message counts immediately, not after the batch", () =>
     local(Effect.gen(function*() {
       const verdicts: Array<string> = []
       const ref = yield* ActorSystem.spawn(
@@ -198,34 +199,34 @@ describe("stash", () => {
       expect(verdicts).toEqual(["dropped", "dropped", "dropped"])
     })))
 
-  it.scoped("law 43: when the stash frees room, waiting senders enter behind the unstashed messages", () =>
+  it.effect("law 43: when the stash frees room, waiting senders enter behind the unstashed messages", () =>
     local(Effect.gen(function*() {
       const seen: Array<number> = []
       const ref = yield* ActorSystem.spawn(door(seen), { mailbox: Mailbox.bounded(2, "suspend") })
       tellAll(ref, [new Item({ n: 0 })])
       yield* settle
       tellAll(ref, [new Open(), new Item({ n: 1 })].slice(0, 1))
-      const senders = yield* Effect.forEach([1, 2, 3], (n) => Effect.fork(ActorRef.tell(ref, new Item({ n }))))
+      const senders = yield* Effect.forEach([1, 2, 3], (n) => Effect.forkChild(ActorRef.tell(ref, new Item({ n }))))
       yield* settle
       yield* Fiber.joinAll(senders)
       yield* settle
       expect(seen).toEqual([0, 1, 2, 3])
     })))
 
-  it.scoped("a stashed request is answered when it is handled again, and fails when the actor terminates", () =>
+  it.effect("a stashed request is answered when it is handled again, and fails when the actor terminates", () =>
     local(Effect.gen(function*() {
       const seen: Array<number> = []
       const ref = yield* ActorSystem.spawn(door(seen))
-      const asking = yield* Effect.fork(ActorRef.ask(ref, new Get()))
+      const asking = yield* Effect.forkChild(ActorRef.ask(ref, new Get()))
       yield* settle
-      expect(asking.unsafePoll()).toBeNull()
+      expect(asking.pollUnsafe()).toBeUndefined()
       ActorRef.unsafeTell(ref, new Open())
       expect(yield* Fiber.join(asking)).toBe(0)
 
       ActorRef.unsafeTell(ref, new Shut())
       const letters = yield* deadLetters
       const request = new Get()
-      const lost = yield* Effect.fork(Effect.flip(ActorRef.ask(ref, request)))
+      const lost = yield* Effect.forkChild(Effect.flip(ActorRef.ask(ref, request)))
       yield* settle
       yield* ActorSystem.stop(ref)
       expect((yield* Fiber.join(lost))._tag).toBe("ActorTerminated")
@@ -233,7 +234,7 @@ describe("stash", () => {
       expect(letters.map(({ message, reason }) => [message, reason])).toEqual([[request, "stash-lost"]])
     })))
 
-  it.scoped("law 14 for the stash: a restart unstashes the messages before the waiting ones", () =>
+  it.effect("law 14 for the stash: a restart unstashes the messages before the waiting ones", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const seen: Array<string> = []
@@ -262,7 +263,7 @@ describe("stash", () => {
       expect(said).toEqual(["enqueued", "enqueued", "enqueued", "enqueued", "dropped"])
     })))
 
-  it.scoped("law 15 for the stash: a message that is stashed and then crashes its handler is `poison`, and not handled again", () =>
+  it.effect("law 15 for the stash: a message that is stashed and then crashes its handler is `poison`, and not handled again", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const seen: Array<number> = []

@@ -9,6 +9,7 @@ import * as Scope from "effect/Scope"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
+import * as OldLogger from "../old/Logger.js"
 import { crash, Do, isDone, listen, local, pass, type Ref, Say, scribe, settle } from "./instances.js"
 
 const { tell, unsafeTell } = ActorRef
@@ -45,7 +46,7 @@ describe("the order of terminations", () => {
       Effect.gen(function*() {
         yield* tell(ref, endless)
         yield* settle
-        yield* Effect.fork(ActorSystem.stop(ref))
+        yield* Effect.forkChild(ActorSystem.stop(ref))
         yield* pass("5 seconds")
       })
   }
@@ -84,8 +85,8 @@ describe("stop", () => {
         initial: () => Effect.as(Effect.addFinalizer(() => Effect.sleep("1 second")), 0)
       })
       const ref = yield* ActorSystem.spawn(behavior)
-      const stops = yield* Effect.fork(Effect.all(
-        Array.from({ length: 8 }, () => Effect.zipRight(ActorSystem.stop(ref), Effect.sync(() => journal.length))),
+      const stops = yield* Effect.forkChild(Effect.all(
+        Array.from({ length: 8 }, () => Effect.andThen(ActorSystem.stop(ref), Effect.sync(() => journal.length))),
         { concurrency: "unbounded" }
       ))
       yield* settle
@@ -99,14 +100,14 @@ describe("stop", () => {
   it.effect("`within` limits the handler; the finalizers have the actor's own `shutdown`", () =>
     Effect.gen(function*() {
       const journal: Array<string> = []
-      const slow = Effect.zipRight(Effect.sleep("3 seconds"), Effect.sync(() => journal.push("finalized")))
+      const slow = Effect.andThen(Effect.sleep("3 seconds"), Effect.sync(() => journal.push("finalized")))
       const ref = yield* ActorSystem.spawn(
         scribe(journal, "a", { initial: () => Effect.as(Effect.addFinalizer(() => slow), 0) }),
         { shutdown: "4 seconds" }
       )
       yield* tell(ref, endless)
       yield* settle
-      const stop = yield* Effect.fork(ActorSystem.stop(ref, { within: "1 second" }))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref, { within: "1 second" }))
       yield* pass("1 second")
       yield* pass("2999 millis")
       expect(yield* isDone(stop)).toBe(false)
@@ -119,10 +120,10 @@ describe("stop", () => {
     Effect.gen(function*() {
       const journal: Array<string> = []
       const ref = yield* ActorSystem.spawn(scribe(journal, "a"))
-      const work = Effect.zipRight(Effect.sleep("2 seconds"), Effect.sync(() => journal.push("finished")))
+      const work = Effect.andThen(Effect.sleep("2 seconds"), Effect.sync(() => journal.push("finished")))
       yield* tell(ref, new Do({ step: (n) => Effect.as(work, n) }))
       yield* settle
-      const stop = yield* Effect.fork(ActorSystem.stop(ref, { within: "3 seconds" }))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref, { within: "3 seconds" }))
       yield* pass("2 seconds")
       yield* Fiber.join(stop)
       expect(journal).toEqual(["+a.1", "finished", "-a.1"])
@@ -138,8 +139,8 @@ describe("stop", () => {
         const step = own ? new Do({ step: (_, self) => (self.stop(), Effect.never) }) : endless
         yield* tell(ref, step)
         yield* settle
-        if (!own) yield* Effect.fork(ActorSystem.stop(ref))
-        const end = yield* Effect.fork(ActorSystem.await(ref))
+        if (!own) yield* Effect.forkChild(ActorSystem.stop(ref))
+        const end = yield* Effect.forkChild(ActorSystem.await(ref))
         yield* pass("1999 millis")
         expect(yield* isDone(end)).toBe(false)
         yield* pass("1 millis")
@@ -150,13 +151,13 @@ describe("stop", () => {
 
   it.effect("law 45: an uninterruptible handler and a finalizer that does not end are abandoned with a warning", () => {
     const lines: Array<string> = []
-    const logger = Logger.make(({ logLevel, message }) => lines.push(`${logLevel.label} ${String(message)}`))
+    const logger = OldLogger.make(({ logLevel, message }) => lines.push(`${logLevel.label} ${String(message)}`))
     return Effect.gen(function*() {
       const behavior = scribe([], "a", { initial: () => Effect.as(Effect.addFinalizer(() => Effect.never), 0) })
       const ref = yield* ActorSystem.spawn(behavior, { name: "a", shutdown: "1 second" })
       yield* tell(ref, stubborn)
       yield* settle
-      const stop = yield* Effect.fork(ActorSystem.stop(ref))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* pass("1 second") // the handler is interrupted
       yield* pass("1 second") // and abandoned
       expect(yield* isDone(stop)).toBe(false)
@@ -169,8 +170,8 @@ describe("stop", () => {
       ])
       expect(unsafeTell(ref, crash())).toBe("terminated")
     }).pipe(
-      Effect.provide(ActorSystem.layerLocal().pipe(Layer.provideMerge(Logger.replace(Logger.defaultLogger, logger)))),
-      Effect.provide(Logger.add(logger))
+      Effect.provide(ActorSystem.layerLocal().pipe(Layer.provideMerge(Logger.layer([logger])))),
+      Effect.provide(Logger.layer([logger], { mergeWithExisting: true }))
     )
   })
 
@@ -192,7 +193,7 @@ describe("stop", () => {
       const ref = yield* ActorSystem.spawn(behavior, { shutdown: "2 seconds" })
       yield* settle
       journal.length = 0
-      const stop = yield* Effect.fork(ActorSystem.stop(ref))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* pass("2 seconds")
       yield* Fiber.join(stop)
       expect(journal).toEqual(["-c.1", "-b.1", "-a.1", "-parent.1"])
@@ -207,7 +208,7 @@ describe("stop", () => {
         yield* tell(ref, new Do({ step: (n) => Effect.as(Effect.sleep("1 second"), n) }))
         for (const word of ["1", "2", "3"]) yield* tell(ref, new Say({ word }))
         yield* settle
-        const stop = yield* Effect.fork(ActorSystem.stop(ref))
+        const stop = yield* Effect.forkChild(ActorSystem.stop(ref))
         yield* settle
         expect(unsafeTell(ref, new Say({ word: "4" }))).toBe("terminated")
         yield* pass("1 second")
@@ -231,7 +232,7 @@ describe("stop", () => {
       yield* tell(ref, endless)
       yield* tell(ref, new Say({ word: "1" }))
       yield* settle
-      const stop = yield* Effect.fork(ActorSystem.stop(ref))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* pass("5 seconds")
       yield* Fiber.join(stop)
       yield* settle
@@ -251,7 +252,7 @@ describe("stop", () => {
       yield* tell(ref, crash())
       yield* tell(ref, new Say({ word: "2" }))
       yield* settle
-      const stop = yield* Effect.fork(ActorSystem.stop(ref))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* pass("1 second")
       yield* Fiber.join(stop)
       yield* settle

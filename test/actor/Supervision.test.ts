@@ -1,7 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
 import * as HashMap from "effect/HashMap"
 import * as Layer from "effect/Layer"
@@ -9,12 +8,16 @@ import * as Logger from "effect/Logger"
 import * as Ref from "effect/Ref"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import * as TestClock from "effect/TestClock"
+import * as FastCheck from "fast-check"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import * as Supervision from "synod/actor/Supervision"
+import * as OldLogger from "../old/Logger.js"
+import * as OldSchedule from "../old/Schedule.js"
+import * as OldTestClock from "../old/TestClock.js"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { adjust } from "../virtualTime.js"
 import { Count, crash, Do, failureOf, hold, isDone, listen, local, pass, Say, scribe, settle } from "./instances.js"
@@ -26,7 +29,7 @@ const { ask, tell, unsafeTell } = ActorRef
 const crashes = {
   thrown: () => crash(),
   died: () => new Do({ step: () => Effect.die(new Error("boom")) }),
-  later: () => new Do({ step: () => Effect.zipRight(Effect.yieldNow(), Effect.die(new Error("boom"))) })
+  later: () => new Do({ step: () => Effect.andThen(Effect.yieldNow, Effect.die(new Error("boom"))) })
 }
 type Kind = keyof typeof crashes
 const kinds = Object.keys(crashes) as Array<Kind>
@@ -34,7 +37,7 @@ const kinds = Object.keys(crashes) as Array<Kind>
 describe("a crash and the waiting messages", () => {
   const orders = FastCheck.array(FastCheck.constantFrom<"say" | Kind>("say", "say", ...kinds), { maxLength: 40 })
 
-  it.effect.prop(
+  property.effect(
     "law 14, law 15, law 16: messages that do not crash are handled in order, each by the incarnation that follows the earlier crashes; each crashing message is reported once as poison",
     [orders],
     ([orders]) =>
@@ -93,7 +96,7 @@ describe("a crash and the waiting messages", () => {
       yield* tell(ref, crash())
       yield* settle
       yield* tell(ref, new Say({ word: "1" }))
-      const sender = yield* Effect.fork(tell(ref, new Say({ word: "2" })))
+      const sender = yield* Effect.forkChild(tell(ref, new Say({ word: "2" })))
       yield* pass("999 millis")
       expect(yield* isDone(sender)).toBe(false)
       yield* pass("1 millis")
@@ -111,7 +114,7 @@ describe("successive restarts", () => {
         initial: (instance) =>
           instance > 1 ? Effect.succeed(0) : Effect.as(
             Effect.addFinalizer(() =>
-              Effect.zipRight(Effect.sleep("2 seconds"), Effect.sync(() => journal.push("slow release")))
+              Effect.andThen(Effect.sleep("2 seconds"), Effect.sync(() => journal.push("slow release")))
             ),
             0
           )
@@ -145,7 +148,7 @@ describe("successive restarts", () => {
       const ref = yield* ActorSystem.spawn(behavior, { supervision: always })
       yield* tell(ref, crash())
       yield* pass("1 second")
-      const stop = yield* Effect.fork(ActorSystem.stop(ref))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* settle
       expect(yield* isDone(stop)).toBe(false)
       expect(journal).toEqual(["+a.1"])
@@ -199,7 +202,7 @@ describe("successive restarts", () => {
 describe("intensity", () => {
   const at = FastCheck.array(FastCheck.integer({ min: 0, max: 3_000 }), { minLength: 1, maxLength: 12 })
 
-  it.effect.prop(
+  property.effect(
     "law 19: the crash that is one too many inside the sliding period stops the actor, and no other does; time is the Clock's",
     [at, FastCheck.integer({ min: 0, max: 4 })],
     ([gaps, intensity]) =>
@@ -207,7 +210,7 @@ describe("intensity", () => {
         const ref = yield* ActorSystem.spawn(scribe([], "a"), {
           supervision: Supervision.restart({ intensity, period: "5 seconds" })
         })
-        const watch = yield* Effect.fork(ActorSystem.await(ref))
+        const watch = yield* Effect.forkChild(ActorSystem.await(ref))
         const times: Array<number> = []
         let now = 0
         for (const gap of gaps) {
@@ -250,13 +253,12 @@ describe("intensity", () => {
       const journal: Array<string> = []
       const slow = Effect.addFinalizer(() => Effect.sleep("1 second"))
       const behavior = scribe(journal, "a", {
-        initial: (instance) =>
-          instance === 1 ? Effect.succeed(0) : Effect.zipRight(slow, Effect.fail("no second start"))
+        initial: (instance) => instance === 1 ? Effect.succeed(0) : Effect.andThen(slow, Effect.fail("no second start"))
       })
       const ref = yield* ActorSystem.spawn(behavior, { supervision: always })
       yield* tell(ref, crash())
       yield* settle
-      const stop = yield* Effect.fork(ActorSystem.stop(ref))
+      const stop = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* pass("1 second")
       yield* Fiber.join(stop)
       expect(journal).toEqual(["+a.1", "-a.1", "+a.2", "-a.2"])
@@ -269,7 +271,7 @@ describe("intensity", () => {
         initial: (instance) => instance === 2 ? Effect.fail("the second start") : Effect.succeed(instance * 100)
       })
       const ref = yield* ActorSystem.spawn(behavior, {
-        supervision: Supervision.restart({ decide: (cause) => Cause.isFailure(cause) ? "resume" : "restart" })
+        supervision: Supervision.restart({ decide: (cause) => Cause.hasFails(cause) ? "resume" : "restart" })
       })
       yield* tell(ref, crash())
       expect(yield* ask(ref, new Count())).toBe(300)
@@ -304,7 +306,7 @@ describe("backoff", () => {
   const lives = (backoff: Supervision.Backoff, crashing: () => boolean, intensity = 1_000) =>
     Effect.gen(function*() {
       const began: Array<number> = []
-      const clock = yield* TestClock.testClock()
+      const clock = yield* OldTestClock.testClock()
       const behavior = scribe([], "a", {
         initial: (_, self) =>
           Effect.sync(() => {
@@ -351,7 +353,7 @@ describe("backoff", () => {
     Effect.gen(function*() {
       const heard: Array<string> = []
       const backoff = Schedule.recurs(2).pipe(
-        Schedule.tapInput((cause: Cause.Cause<unknown>) =>
+        OldSchedule.tapInput((cause: Cause.Cause<unknown>) =>
           Effect.sync(() => void heard.push(Cause.pretty(cause).split("\n")[0]!))
         )
       )
@@ -402,7 +404,7 @@ describe("what the spawner and the log receive", () => {
       { title: "is interrupted", initial: Effect.interrupt, error: { _tag: "SpawnError", reason: "StartFailed" } },
       {
         title: "fails after a while",
-        initial: Effect.zipRight(Effect.yieldNow(), Effect.fail("no start")),
+        initial: Effect.andThen(Effect.yieldNow, Effect.fail("no start")),
         error: "no start"
       }
     ]
@@ -415,7 +417,7 @@ describe("what the spawner and the log receive", () => {
           initial: (instance, self) =>
             instance > 1
               ? Effect.succeed(0)
-              : Effect.zipRight(Effect.orDie(self.spawn(scribe(journal, "child"), { name: "child" })), initial)
+              : Effect.andThen(Effect.orDie(self.spawn(scribe(journal, "child"), { name: "child" })), initial)
         })
         const failure = failureOf(
           yield* Effect.exit(ActorSystem.spawn(behavior, { name: "a", supervision: always }))
@@ -442,7 +444,7 @@ describe("what the spawner and the log receive", () => {
         Take: (money, { amount, later }) => {
           if (amount <= money) return Actor.reply(money - amount, money - amount)
           const refusal = Effect.fail("too much")
-          return later ? Effect.zipRight(Effect.yieldNow(), refusal) : refusal
+          return later ? Effect.andThen(Effect.yieldNow, refusal) : refusal
         }
       })
       const events = yield* listen((system) => system.events)
@@ -458,8 +460,8 @@ describe("what the spawner and the log receive", () => {
 
   it.effect("law 26: each crash causes one event and one log line, with cause, path and number of starts", () => {
     const lines: Array<string> = []
-    const logger = Logger.make(({ annotations, cause }) => {
-      const of = (key: string) => String(HashMap.unsafeGet(annotations, key))
+    const logger = OldLogger.make(({ annotations, cause }) => {
+      const of = (key: string) => String(HashMap.getUnsafe(annotations, key))
       lines.push(`${of("outcome")} ${of("actor")} ${of("life")} ${Cause.pretty(cause).split("\n")[0]}`)
     })
     return Effect.gen(function*() {
@@ -481,7 +483,12 @@ describe("what the spawner and the log receive", () => {
       ).toEqual(expected)
       const { stats } = yield* ActorSystem.ActorSystem
       expect((yield* stats).crashes).toBe(4)
-    }).pipe(Effect.scoped, Effect.provide(ActorSystem.layerLocal().pipe(Layer.provideMerge(Logger.add(logger)))))
+    }).pipe(
+      Effect.scoped,
+      Effect.provide(
+        ActorSystem.layerLocal().pipe(Layer.provideMerge(Logger.layer([logger], { mergeWithExisting: true })))
+      )
+    )
   })
 
   it.effect("law 14: the state of a crashed handler is discarded, and `initial` runs again", () =>

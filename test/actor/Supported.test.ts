@@ -9,7 +9,7 @@ const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.me
 
 /** Returns a running fiber without one of its parts. */
 const fiberWithout = (part: string): Effect.Effect<object> =>
-  Effect.withFiberRuntime((fiber) =>
+  Effect.withFiber((fiber) =>
     Effect.succeed(
       new Proxy(fiber, { has: (target, name) => name !== part && name in target })
     )

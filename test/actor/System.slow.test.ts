@@ -8,13 +8,13 @@ import * as Logger from "effect/Logger"
 import * as Scheduler from "effect/Scheduler"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
-import * as Supervisor from "effect/Supervisor"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Dispatcher from "synod/actor/Dispatcher"
 import * as Mailbox from "synod/actor/Mailbox"
 import * as NodeId from "synod/core/NodeId"
+import * as OldSupervisor from "../old/Supervisor.js"
 import { Count, Do, failureOf, hold, isDone, local, pass, Say, scribe, settle } from "./instances.js"
 
 class Hop extends Actor.Message("Hop", {}) {}
@@ -22,13 +22,13 @@ class Pause extends Actor.Message("Pause", {}) {}
 class Ping extends Actor.Request("Ping", { success: Schema.Number }) {}
 
 /** The TestClock of Effect 4 brings a scheduler that gives each task a turn of the event loop. */
-const withoutTestScheduler = Effect.withScheduler(Scheduler.defaultScheduler)
+const withoutTestScheduler = Effect.provideService(Scheduler.Scheduler, Scheduler.Scheduler.defaultValue())
 
-describe.sequential("closing the system", () => {
+describe("closing the system", () => {
   it.effect("law 47: leaves no fiber, timer or listener, with 1,000 busy actors, in a limited number of event loop turns", () =>
     Effect.gen(function*() {
       const before = process.getActiveResourcesInfo()
-      const track = yield* Supervisor.track
+      const track = yield* OldSupervisor.track
       const turns = yield* Effect.gen(function*() {
         const scope = yield* Scope.make()
         // on the real clock, a slow machine would need more turns
@@ -60,7 +60,7 @@ describe.sequential("closing the system", () => {
             ActorRef.unsafeTell(ref, new Hop())
             ActorRef.unsafeTell(ref, new Pause())
           }
-          for (const ref of refs.slice(0, 100)) yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Ping())))
+          for (const ref of refs.slice(0, 100)) yield* Effect.forkChild(Effect.exit(ActorRef.ask(ref, new Ping())))
           yield* settle
         }).pipe(Effect.provide(context))
         let turns = 0
@@ -76,7 +76,7 @@ describe.sequential("closing the system", () => {
         const { stats } = yield* Effect.provide(ActorSystem.ActorSystem, context)
         expect(yield* stats).toMatchObject({ spawned: 1_000, ended: 1_000 })
         return turns
-      }).pipe(Effect.supervised(track), withoutTestScheduler)
+      }).pipe(Effect.withSupervisor(track), withoutTestScheduler)
       yield* settle
       yield* settle
       const left = process.getActiveResourcesInfo()
@@ -124,16 +124,16 @@ describe.sequential("closing the system", () => {
       const first = yield* spawn("first")
       yield* spawn("second")
       yield* ActorRef.tell(first, new Do({ step: () => Effect.never }))
-      const asker = yield* Effect.fork(Effect.flip(ActorRef.ask(first, new Count(), { timeout: "1 day" })))
+      const asker = yield* Effect.forkChild(Effect.flip(ActorRef.ask(first, new Count(), { timeout: "1 day" })))
       yield* settle
-      const closed = yield* Effect.fork(Scope.close(scope, Exit.void))
+      const closed = yield* Effect.forkChild(Scope.close(scope, Exit.void))
       yield* pass("2999 millis")
       expect(yield* isDone(closed)).toBe(false)
       yield* pass("1 millis")
       yield* Fiber.join(closed)
       expect(yield* Fiber.join(asker)).toMatchObject({ _tag: "ActorTerminated" })
       expect(lines).toEqual(["closing the actors of n did not end within 3000 ms"])
-    }).pipe(Effect.provide(Logger.add(logger)))
+    }).pipe(Effect.provide(Logger.layer([logger], { mergeWithExisting: true })))
   })
 
   it.effect("names: used, empty and with a slash are rejected; a name is free after the termination", () =>
@@ -158,7 +158,7 @@ describe.sequential("closing the system", () => {
         step: (n, self) =>
           Effect.as(
             Effect.addFinalizer(() =>
-              Effect.zipRight(
+              Effect.andThen(
                 Effect.map(Effect.exit(self.spawn(scribe(journal, "late"))), (exit) => {
                   outcome = failureOf(exit)
                 }),

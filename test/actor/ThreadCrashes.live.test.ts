@@ -2,8 +2,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as Latch from "effect/Latch"
+import * as References from "effect/References"
 import * as Schema from "effect/Schema"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
@@ -24,12 +24,12 @@ class Plain {
   readonly _tag = "Plain"
 }
 
-const quiet = Logger.withMinimumLogLevel(LogLevel.None)
+const quiet = Effect.provideService(References.MinimumLogLevel, "None")
 const patient = { timeout: "1 minute" } as const
 
 const start = (supervision: Supervision.Supervision) =>
   Effect.gen(function*() {
-    const [fuse, isCrashing, gate] = [yield* Effect.makeLatch(), yield* Effect.makeLatch(), yield* Effect.makeLatch()]
+    const [fuse, isCrashing, gate] = [yield* Latch.make(), yield* Latch.make(), yield* Latch.make()]
     const handled: Array<number> = []
     const letters: Array<string> = []
     const Subject = Actor.make("subject", {
@@ -44,35 +44,35 @@ const start = (supervision: Supervision.Supervision) =>
       Crash: () => {
         for (const n of [1, 2]) ActorRef.unsafeTell(self.ref, new Add({ n, from: self.ref }))
         ActorRef.unsafeTell(self.ref, new Plain())
-        return Effect.zipRight(Effect.zipRight(isCrashing.open, gate.await), Effect.die("boom"))
+        return Effect.andThen(Effect.andThen(isCrashing.open, gate.await), Effect.die("boom"))
       }
     }))
     const { ref } = yield* onThread(Subject, { supervision, shutdown: "1 minute" })
     systemOf(ref).deadLetters.listen(({ message, reason }) => letters.push(`${reason} ${(message as Plain)._tag}`))
     yield* ActorRef.ask(ref, new Arm(), patient)
-    return { ref, handled, letters, gate, ignite: Effect.zipRight(fuse.open, isCrashing.await) }
+    return { ref, handled, letters, gate, ignite: Effect.andThen(fuse.open, isCrashing.await) }
   })
 
 describe.each([
   { name: "restart", supervision: Supervision.restart({}), kept: [], lost: ["terminated Plain"] },
   { name: "resume", supervision: Supervision.resume, kept: [0], lost: [] }
 ])("law 14 on a thread, with $name", ({ kept, lost, supervision }) => {
-  it.scopedLive("the messages of the actor to itself are handled once, after the decision", () =>
+  it.live("the messages of the actor to itself are handled once, after the decision", () =>
     Effect.gen(function*() {
       const { gate, handled, letters, ref } = yield* start(supervision)
-      yield* Effect.zipRight(gate.open, ActorRef.tell(ref, new Crash()))
+      yield* Effect.andThen(gate.open, ActorRef.tell(ref, new Crash()))
       expect(yield* ActorRef.ask(ref, new List(), patient)).toEqual([...kept, 1, 2])
       expect([handled, letters]).toEqual([[1, 2], ["poison Crash", ...lost]])
     }).pipe(local, quiet))
 
-  it.scopedLive.each([{ told: [] }, { told: [3] }])(
+  it.live.each([{ told: [] }, { told: [3] }])(
     "so is a message or a request behind a crash in the background: %j",
     ({ told }) =>
       Effect.gen(function*() {
         const { gate, handled, ignite, letters, ref } = yield* start(supervision)
         yield* ignite
         for (const n of told) yield* ActorRef.tell(ref, new Add({ n, from: ref }))
-        const list = yield* Effect.fork(ActorRef.ask(ref, new List(), patient))
+        const list = yield* Effect.forkChild(ActorRef.ask(ref, new List(), patient))
         yield* Effect.delay(gate.open, 20)
         expect(yield* Fiber.join(list)).toEqual([...kept, 1, 2, ...told])
         expect([handled, letters]).toEqual([[1, 2, ...told], ["poison Crash", ...lost]])
@@ -80,17 +80,17 @@ describe.each([
   )
 })
 
-it.scopedLive("law 7 on a thread: no handler runs after the crash that terminates the actor", () =>
+it.live("law 7 on a thread: no handler runs after the crash that terminates the actor", () =>
   Effect.gen(function*() {
     const { gate, handled, letters, ref } = yield* start(Supervision.stop)
     yield* Effect.all([gate.open, ActorRef.tell(ref, new Crash()), ActorSystem.await(ref)])
     expect([handled, letters]).toEqual([[], ["poison Crash", "terminated Add", "terminated Add", "terminated Plain"]])
   }).pipe(local, quiet))
 
-it.scopedLive("an actor that crashes and resumes without end still answers", () =>
+it.live("an actor that crashes and resumes without end still answers", () =>
   Effect.gen(function*() {
     const Stubborn = Actor.make("stubborn", { messages: [Crash, List], initial: () => false }).on((self) => ({
-      Crash: (isDone, crash) => isDone || Effect.zipRight(ActorRef.tell(self.ref, crash), Effect.die("boom")),
+      Crash: (isDone, crash) => isDone || Effect.andThen(ActorRef.tell(self.ref, crash), Effect.die("boom")),
       List: () => Actor.reply([], true)
     }))
     const { ref } = yield* onThread(Stubborn, { supervision: Supervision.resume })
@@ -98,7 +98,7 @@ it.scopedLive("an actor that crashes and resumes without end still answers", () 
     expect(yield* ActorRef.ask(ref, new List(), patient)).toEqual([])
   }).pipe(local, quiet))
 
-it.scopedLive("law: the stash of a thread outlasts a restart, and warns above the capacity", () => {
+it.live("law: the stash of a thread outlasts a restart, and warns above the capacity", () => {
   const lines: Array<string> = []
   return Effect.gen(function*() {
     let isFirst = true
@@ -109,7 +109,7 @@ it.scopedLive("law: the stash of a thread outlasts a restart, and warns above th
       List: (list) => Actor.reply(list, list),
       Crash: () => {
         isFirst = false
-        return Effect.zipRight(ActorRef.tell(self.ref, new Add({ n: 5, from: self.ref })), Effect.die("boom"))
+        return Effect.andThen(ActorRef.tell(self.ref, new Add({ n: 5, from: self.ref })), Effect.die("boom"))
       }
     }))
     const { ref } = yield* onThread(Keeper, {
@@ -124,7 +124,7 @@ it.scopedLive("law: the stash of a thread outlasts a restart, and warns above th
   }).pipe(local, Effect.provide(logged(lines)))
 })
 
-it.scopedLive("law: each told message that dies with its thread is one dead letter", () =>
+it.live("law: each told message that dies with its thread is one dead letter", () =>
   Effect.gen(function*() {
     const tags: Array<string> = []
     const ref = yield* ActorSystem.spawn(Dying, { shutdown: "1 minute" })

@@ -1,8 +1,8 @@
 /** The end of a thread as others see it, and threads under long node names. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as Latch from "effect/Latch"
+import * as References from "effect/References"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Actor from "synod/actor/Actor"
@@ -15,14 +15,14 @@ import { local } from "./instances.js"
 import { Add, counter, memory, sent, type System, system, told, Total } from "./remoteSupport.js"
 import { onThread, spawnThread } from "./threadSupport.js"
 
-const quiet = Logger.withMinimumLogLevel(LogLevel.None)
+const quiet = Effect.provideService(References.MinimumLogLevel, "None")
 
-it.scopedLive("law 71: the last messages of an actor do not wait for the requests that it has forwarded", () =>
+it.live("law 71: the last messages of an actor do not wait for the requests that it has forwarded", () =>
   Effect.gen(function*() {
-    const [isForwarded, gate] = [yield* Effect.makeLatch(), yield* Effect.makeLatch()]
+    const [isForwarded, gate] = [yield* Latch.make(), yield* Latch.make()]
     const numbers: Array<number> = []
     const Silent = Actor.make("silent", { messages: [Total], initial: () => 0 }).on({
-      Total: (n) => (isForwarded.unsafeOpen(), Actor.later(n))
+      Total: (n) => (isForwarded.openUnsafe(), Actor.later(n))
     })
     const Collector = Actor.make("collector", { messages: [Add], initial: () => 0 }).on({
       Add: (state, { n }) => (numbers.push(n), Effect.as(gate.await, state))
@@ -36,23 +36,23 @@ it.scopedLive("law 71: the last messages of an actor do not wait for the request
       stopping: () => Effect.forEach(hundred, (n) => ActorRef.tell(sent(collector, thread), new Add({ n })))
     }).on((self) => ({ Total: (n, total) => (self.forward(sent(silent, thread), total), Actor.later(n)) }))
     const { ref, system: thread } = yield* onThread(Forwarder, { shutdown: "1 minute" })
-    yield* Effect.fork(ActorRef.ask(ref, new Total(), { timeout: "2 minutes" }))
+    yield* Effect.forkChild(ActorRef.ask(ref, new Total(), { timeout: "2 minutes" }))
     yield* Effect.all([isForwarded.await, ActorSystem.stop(ref), gate.open])
-    yield* Effect.zipRight(ActorRef.tell(collector, new Add({ n: 0 })), ActorSystem.stop(collector))
+    yield* Effect.andThen(ActorRef.tell(collector, new Add({ n: 0 })), ActorSystem.stop(collector))
     expect(numbers).toEqual([...hundred, 0])
   }).pipe(local, quiet))
 
 class Numbers extends Actor.StreamRequest("Numbers", { success: Schema.Int }) {}
 class Hang extends Actor.Message("Hang") {}
 
-it.scopedLive.each([false, true])(
+it.live.each([false, true])(
   "law 66: the death of a thread ends the streams of its actor like a crash (in a handler: %s)",
   (isBusy) =>
     Effect.gen(function*() {
-      const hangs = yield* Effect.makeLatch(!isBusy)
+      const hangs = yield* Latch.make(!isBusy)
       const Source = Actor.make("source", { messages: [Numbers, Hang], initial: () => 0 }).on({
         Numbers: (n) => Actor.reply(Stream.concat(Stream.make(1), Stream.never), n),
-        Hang: () => Effect.zipRight(hangs.open, Effect.never)
+        Hang: () => Effect.andThen(hangs.open, Effect.never)
       })
       const { kill, ref } = yield* onThread(Source, { shutdown: isBusy ? 100 : "1 minute" })
       const end = Effect.all([isBusy ? ActorRef.tell(ref, new Hang()) : Effect.void, hangs.await, kill])
@@ -64,7 +64,7 @@ it.scopedLive.each([false, true])(
 const threadOn = (parent: System) =>
   Effect.map(Effect.provideService(spawnThread, ActorSystem.ActorSystem, parent), (thread) => thread.system)
 
-it.scopedLive.each([...inSoak(200, 201), 255])(
+it.live.each([...inSoak(200, 201), 255])(
   "nodes whose names have %i characters reach the actors on their threads",
   (length) =>
     Effect.gen(function*() {

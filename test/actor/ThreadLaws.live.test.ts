@@ -3,8 +3,7 @@ import { expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
 import * as Schedule from "effect/Schedule"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
@@ -22,7 +21,7 @@ const isBoom = (value: unknown): boolean =>
 const until = <E, R>(holds: Effect.Effect<boolean, E, R>) =>
   Effect.repeat(holds, { until: Boolean, schedule: Schedule.spaced(2) })
 
-it.scopedLive.each(["Plain", "Threaded"] as const)("law 68: the %s twin", (kind) =>
+it.live.each(["Plain", "Threaded"] as const)("law 68: the %s twin", (kind) =>
   Effect.gen(function*() {
     const letters = yield* listen((system) => system.deadLetters)
     const errors: Array<unknown> = []
@@ -50,8 +49,8 @@ it.scopedLive.each(["Plain", "Threaded"] as const)("law 68: the %s twin", (kind)
     for (const error of [yield* causeOf(new T.Crash({ isError: true })), errors[0]]) {
       expect([isBoom(error), error.code, error.message]).toEqual([true, 7, "boom"])
     }
-    yield* Effect.zipRight(tell(ref, new T.Arm()), until(Effect.sync(() => errors.length === 2)))
-    const deferred = yield* Effect.fork(causeOf(new T.Later()))
+    yield* Effect.andThen(tell(ref, new T.Arm()), until(Effect.sync(() => errors.length === 2)))
+    const deferred = yield* Effect.forkChild(causeOf(new T.Later()))
     expect(yield* Effect.delay(causeOf(new T.Crash({ isError: false })), 1)).toEqual({ status: 503 })
     expect(yield* Fiber.join(deferred)).toEqual({ status: 503 })
     expect([(yield* ask(new T.Look())).list, yield* isListed]).toEqual([[], [true]])
@@ -59,7 +58,7 @@ it.scopedLive.each(["Plain", "Threaded"] as const)("law 68: the %s twin", (kind)
       .toEqual(["Crash", "Tick", "Crash"].map((tag) => ["poison", tag, ref.address]))
 
     // a plain object cannot be copied
-    expect((yield* Effect.either(ask({ _tag: "Look" }))).left?._tag).toBe(
+    expect((yield* Effect.result(ask({ _tag: "Look" }))).failure?._tag).toBe(
       kind === "Plain" ? undefined : "ActorTerminated"
     )
 
@@ -67,4 +66,4 @@ it.scopedLive.each(["Plain", "Threaded"] as const)("law 68: the %s twin", (kind)
     for (const message of [new T.Stop(), ...range(20).map((n) => new T.Add({ n }))]) unsafeTell(ref, message)
     expect((yield* ask(new T.Look())).list).toEqual(range(20))
     expect([(yield* ActorSystem.await(ref)).reason._tag, yield* isListed]).toEqual(["Stopped", []])
-  }).pipe(local, Logger.withMinimumLogLevel(LogLevel.None)))
+  }).pipe(local, Effect.provideService(References.MinimumLogLevel, "None")))

@@ -3,8 +3,7 @@ import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
 import * as Schedule from "effect/Schedule"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
@@ -17,7 +16,7 @@ import { local } from "./instances.js"
 const until = (holds: () => boolean) =>
   Effect.repeat(Effect.sync(holds), { until: Boolean, schedule: Schedule.spaced(2) })
 
-it.scopedLive.each(["Plain", "Threaded"] as const)(
+it.live.each(["Plain", "Threaded"] as const)(
   "laws 65 and 67: the %s forwarder",
   (kind) =>
     Effect.gen(function*() {
@@ -34,8 +33,8 @@ it.scopedLive.each(["Plain", "Threaded"] as const)(
       const ref = yield* ActorSystem.spawn(kind === "Plain" ? T.Plain : T.Threaded, options)
       const forward = Effect.suspend(() => {
         const before = answers.length
-        const ask = Effect.fork(ActorRef.ask(ref, new T.Job({ to }), { timeout: "2 minutes" }))
-        return Effect.zipLeft(ask, until(() => answers.length > before))
+        const ask = Effect.forkChild(ActorRef.ask(ref, new T.Job({ to }), { timeout: "2 minutes" }))
+        return Effect.tap(ask, until(() => answers.length > before))
       })
 
       for (let id = 0; id < 100; id++) yield* Topic.subscribe(T.topic(`${id}`), to)
@@ -47,5 +46,5 @@ it.scopedLive.each(["Plain", "Threaded"] as const)(
       expect(heard).toEqual(["start", "99", "start"])
       for (const answer of answers) answer()
       expect([yield* Fiber.join(beforeCrash), yield* Fiber.join(beforeStop)]).toEqual([0, 1])
-    }).pipe(local, Logger.withMinimumLogLevel(LogLevel.None))
+    }).pipe(local, Effect.provideService(References.MinimumLogLevel, "None"))
 )

@@ -3,8 +3,8 @@ import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as Latch from "effect/Latch"
+import * as References from "effect/References"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
@@ -39,22 +39,27 @@ const stage = Effect.gen(function*() {
     }))
   const far = yield* system(network, b, [a])
   const scope = yield* Effect.acquireRelease(Scope.make(), (scope, exit) => Scope.close(scope, exit))
-  const near = yield* Scope.extend(system({ ...network, join }, a, [b]), scope)
+  const near = yield* Scope.provide(system({ ...network, join }, a, [b]), scope)
   const { ref, system: thread } = yield* at(near)(spawnThread)
   /** Returns when the node has received all that the thread has sent. */
   const arrived = Effect.asVoid(thread.await(thread.refAt({ node: a, path: "/nobody", incarnation: 0 })))
   return { far, near, thread, ref, link, arrived, close: Scope.close(scope, Exit.void) }
 })
-const story = (name: string, run: (given: Effect.Effect.Success<typeof stage>) => Generator<never, void>) =>
-  it.scopedLive(
+const story = (name: string, run: (given: Effect.Success<typeof stage>) => Generator<never, void>) =>
+  it.live(
     name,
-    () => Logger.withMinimumLogLevel(Effect.flatMap(stage, (given) => Effect.gen(() => run(given))), LogLevel.None)
+    () =>
+      Effect.provideService(
+        Effect.flatMap(stage, (given) => Effect.gen(() => run(given))),
+        References.MinimumLogLevel,
+        "None"
+      )
   )
 
 class Count extends Actor.Request("Count", { success: Schema.Int }) {}
 
 story("a slow actor of another node slows the thread, and no ask overtakes a tell", function*({ far, thread }) {
-  const gate = yield* Effect.makeLatch()
+  const gate = yield* Latch.make()
   const Slow = Actor.make("slow", { messages: [Note, Count], initial: () => 0 }).on({
     Note: (n) => Effect.as(gate.await, n + 1),
     Count: (n) => Actor.reply(n, n)
@@ -64,10 +69,10 @@ story("a slow actor of another node slows the thread, and no ask overtakes a tel
   const other = sent(yield* far.spawn(diary(notes)), thread)
   let count = 0
   const tell = Effect.map(ActorRef.tell(slow, new Note({ text: "" })), () => count++)
-  const sender = yield* Effect.fork(Effect.replicateEffect(tell, 1_000))
-  yield* Effect.zipRight(tellAll(other, texts(2_000)), until(() => notes.length === 2_000))
+  const sender = yield* Effect.forkChild(Effect.replicateEffect(tell, 1_000))
+  yield* Effect.andThen(tellAll(other, texts(2_000)), until(() => notes.length === 2_000))
   expect(count).toBeLessThanOrEqual(2 * 128 + 64)
-  yield* Effect.zipRight(gate.open, Fiber.join(sender))
+  yield* Effect.andThen(gate.open, Fiber.join(sender))
   expect(yield* Effect.retry(ActorRef.ask(slow, new Count()), { while: ({ _tag }) => _tag === "MailboxFull" }))
     .toBe(1_000)
 })
@@ -89,7 +94,7 @@ story("a busy link holds the messages of a thread, and nothing overtakes them", 
   link.isBusy = true
   yield* tellAll(reader, texts(100))
   ActorRef.unsafeTell(reader, new Note({ text: "last" }))
-  const asker = yield* Effect.fork(ActorRef.ask(counter, new Count()))
+  const asker = yield* Effect.forkChild(ActorRef.ask(counter, new Count()))
   yield* Effect.all([until(() => isAsked), arrived, given.near.stop(ref), Effect.sleep(20)])
   expect([notes, yield* isDone(asker)]).toEqual([[], false])
   link.isBusy = false
@@ -100,7 +105,7 @@ story("a busy link holds the messages of a thread, and nothing overtakes them", 
 
 for (const place of ["near", "far"] as const) {
   story(`a watch on a thread does not overtake the last messages of a ${place} actor`, function*(given) {
-    const [own, gate, notes] = [given[place], yield* Effect.makeLatch(), [] as Array<string>]
+    const [own, gate, notes] = [given[place], yield* Latch.make(), [] as Array<string>]
     const writer = yield* own.spawn(diary([]))
     const Reader = Actor.make("reader", { messages: [Note], initial: () => 0 }).on((self) => ({
       Note: (n, { text }) =>
@@ -122,9 +127,9 @@ for (const place of ["near", "far"] as const) {
 story("a closing node sends the last messages of its thread, also on a busy link", function*(given) {
   const notes: Array<string> = []
   const reader = sent(yield* given.far.spawn(diary(notes)), given.thread)
-  yield* Effect.zipRight(tellAll(reader, ["first"]), until(() => notes.length === 1))
+  yield* Effect.andThen(tellAll(reader, ["first"]), until(() => notes.length === 1))
   given.link.isBusy = true
-  yield* Effect.zipRight(tellAll(reader, texts(100)), given.close)
+  yield* Effect.andThen(tellAll(reader, texts(100)), given.close)
   yield* until(() => notes.length === 101)
 })
 
@@ -137,17 +142,17 @@ story("law 70: a broken connection holds the tells and streams of a thread, and 
     Count: (n) => Actor.reply(n, n)
   })
   const source = sent(yield* far.spawn(Source), thread)
-  const isBroken = yield* Effect.makeLatch()
+  const isBroken = yield* Latch.make()
   const breakOnce = (n: number) =>
-    n === 1 ? Effect.sync(() => (link.isBroken = true, isBroken.unsafeOpen())) : Effect.void
-  const reader = yield* Effect.fork(Stream.runCount(Stream.tap(ActorRef.stream(source, new Numbers()), breakOnce)))
+    n === 1 ? Effect.sync(() => (link.isBroken = true, isBroken.openUnsafe())) : Effect.void
+  const reader = yield* Effect.forkChild(Stream.runCount(Stream.tap(ActorRef.stream(source, new Numbers()), breakOnce)))
   yield* isBroken.await
   expect(told(yield* Effect.exit(ActorRef.ask(source, new Count())))).toBe("! ActorTerminated NodeLost")
-  const sender = yield* Effect.fork(tellAll(source, texts(300)))
+  const sender = yield* Effect.forkChild(tellAll(source, texts(300)))
   yield* Effect.delay(arrived, 20)
   expect([yield* isDone(reader), yield* isDone(sender)]).toEqual([false, false])
   link.isBroken = false
-  expect(yield* Effect.zipLeft(Fiber.join(reader), Fiber.join(sender))).toBe(300)
+  expect(yield* Effect.tap(Fiber.join(reader), Fiber.join(sender))).toBe(300)
   expect(yield* ActorRef.ask(source, new Count())).toBe(300)
 })
 
@@ -156,7 +161,14 @@ story("the node between them changes neither a message nor an answer whose class
     payload: { x: Schema.Int, y: Schema.Int },
     success: Schema.Struct({ x: Schema.Int })
   })
-  const fields = { z: Schema.optionalWith(Schema.Int, { default: () => 9 }), y: Schema.Int, x: Schema.Int }
+  const fields = {
+    z: Schema.Int.pipe(
+      Schema.withDecodingDefaultType(Effect.succeed(9)),
+      Schema.withConstructorDefault(Effect.succeed(9))
+    ),
+    y: Schema.Int,
+    x: Schema.Int
+  }
   const New = Actor.Request("Swap", { payload: fields, success: Schema.Struct({ z: Schema.Int, x: Schema.Int }) })
   const Swapper = Actor.make("swapper", { messages: [New], initial: () => 0 }).on({
     Swap: (n, { x, y, z }) => Actor.reply({ z: 0, x: 100 * x + 10 * y + z }, n)
@@ -173,19 +185,19 @@ story("threads and nodes share listings and topics, until a thread ends", functi
     (own, i) =>
       Effect.tap(
         own.spawn(diary(heard[i]!)),
-        (one) => at(own)(Effect.zipRight(Topic.subscribe(topic, one), Receptionist.register(key, one)))
+        (one) => at(own)(Effect.andThen(Topic.subscribe(topic, one), Receptionist.register(key, one)))
       )
   )
   const lists = (own: System, length: number) =>
     until(Effect.map(own.receptionist.find(key), (found) => found.length === length))
   for (const [i, own] of all.entries()) {
-    yield* Effect.zipRight(lists(own, 5), at(own)(Topic.publish(topic, new Note({ text: `${i}` }))))
+    yield* Effect.andThen(lists(own, 5), at(own)(Topic.publish(topic, new Note({ text: `${i}` }))))
   }
   yield* until(() => heard.flat().length >= 25)
   expect(heard.map((one) => one.toSorted())).toEqual(all.map(() => texts(5)))
 
-  const watcher = yield* Effect.fork(far.await(sent(refs[0]!, far)))
-  yield* Effect.zipRight(Effect.yieldNow(), far.await(far.refAt({ ...refs[0]!.address, incarnation: 0 })))
+  const watcher = yield* Effect.forkChild(far.await(sent(refs[0]!, far)))
+  yield* Effect.andThen(Effect.yieldNow, far.await(far.refAt({ ...refs[0]!.address, incarnation: 0 })))
   yield* near.stop(ref)
   expect((yield* Fiber.join(watcher)).reason._tag).toBe("Stopped")
   yield* Effect.forEach([all[1]!, near, far], (own) => lists(own, 3))

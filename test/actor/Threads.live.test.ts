@@ -3,8 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import * as Actor from "synod/actor/Actor"
@@ -22,7 +21,7 @@ const { spawn, stop } = ActorSystem
 type Ref = ActorRef.ActorRef<Actor.Tagged>
 const ask = (ref: Ref, request: Actor.Tagged) => ActorRef.ask(ref, request as never, { timeout: "2 minutes" })
 const where = (ref: Ref): Effect.Effect<{ thread: number; sum: number; self: Ref }, unknown> => ask(ref, new T.Where())
-const quietly = Logger.withMinimumLogLevel(LogLevel.None)
+const quietly = Effect.provideService(References.MinimumLogLevel, "None")
 const until = (holds: () => boolean) =>
   Effect.repeat(Effect.sync(holds), { until: Boolean, schedule: Schedule.spaced(2) })
 
@@ -32,7 +31,7 @@ const listener = (events: Array<string>) =>
   })
 
 describe("law 68: an actor on a thread", () => {
-  it.scopedLive("works in a pool, with the other threads and for other nodes", () =>
+  it.live("works in a pool, with the other threads and for other nodes", () =>
     Effect.gen(function*() {
       const [here, there] = yield* pair({ serialise: true })
       const pool = yield* Effect.provideService(
@@ -48,7 +47,7 @@ describe("law 68: an actor on a thread", () => {
       expect(yield* Effect.flip(ask(far, new T.Refuse()))).toBe("no")
       expect(yield* Stream.runSum(ActorRef.stream(far, new T.Numbers()))).toBe(20_100)
 
-      const later = yield* Effect.fork(ask(one.self, new T.Later()))
+      const later = yield* Effect.forkChild(ask(one.self, new T.Later()))
       yield* Effect.delay(tell(one.self, new T.Open()), 1)
       expect(yield* Fiber.join(later)).toBe("opened")
 
@@ -66,11 +65,11 @@ describe("law 68: an actor on a thread", () => {
       expect(events).toEqual(["passed", "passed", "stopping Stopped", "released"])
     }))
 
-  it.scopedLive("restarts on a new thread with its mailbox, however the old one ended", () =>
+  it.live("restarts on a new thread with its mailbox, however the old one ended", () =>
     Effect.gen(function*() {
       const events = yield* listen((system) => system.events)
       const ref = yield* spawn(T.Worker, { supervision: Supervision.restart({ intensity: 2, period: "1 hour" }) })
-      const dying = yield* Effect.fork(Effect.exit(ask(ref, new T.Die())))
+      const dying = yield* Effect.forkChild(Effect.exit(ask(ref, new T.Die())))
       yield* Effect.delay(tell(ref, new T.Add({ n: 5 })), 1)
       expect(told(yield* Fiber.join(dying))).toBe(
         "! ActorTerminated Failed Error: the thread of worker exited with code 7"
@@ -89,7 +88,7 @@ describe("law 68: an actor on a thread", () => {
       expect(heard).toEqual(["stopping Failed", "released"])
     }).pipe(local, quietly))
 
-  it.scopedLive("resumes with its state, and is terminated if a handler outlasts a stop", () =>
+  it.live("resumes with its state, and is terminated if a handler outlasts a stop", () =>
     Effect.gen(function*() {
       const letters = yield* listen((system) => system.deadLetters)
       const ref = yield* spawn(T.Worker, { supervision: Supervision.resume })
@@ -98,7 +97,7 @@ describe("law 68: an actor on a thread", () => {
       }
       expect((yield* where(ref)).sum).toBe(3)
       expect(letters).toMatchObject([{ to: ref.address, reason: "poison" }])
-      const endless = yield* Effect.fork(Effect.flip(ask(ref, new T.Spin({ millis: 1e9 }))))
+      const endless = yield* Effect.forkChild(Effect.flip(ask(ref, new T.Spin({ millis: 1e9 }))))
       yield* Effect.delay(stop(ref, { within: 10 }), 10)
       expect(yield* Fiber.join(endless)).toMatchObject({ address: ref.address, reason: { _tag: "Stopped" } })
     }).pipe(local, quietly))

@@ -1,15 +1,16 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as FastCheck from "effect/FastCheck"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
+import * as FastCheck from "fast-check"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { adjust } from "../virtualTime.js"
 import { deadLetters, settle } from "./support.js"
@@ -48,17 +49,17 @@ const make = (ticks: Array<string>, options?: Options) =>
       ref,
       /** Runs the function in the actor, and waits until the actors are idle. */
       act: (what: (self: Self<Words>) => void | Effect.Effect<void>) =>
-        Effect.zipRight(ActorRef.tell(ref, new Do({ what })), settle)
+        Effect.andThen(ActorRef.tell(ref, new Do({ what })), settle)
     })
   )
 
-const pass = (millis: number) => Effect.zipRight(Effect.zipRight(settle, adjust(millis)), settle)
+const pass = (millis: number) => Effect.andThen(Effect.andThen(settle, adjust(millis)), settle)
 const boom = () => {
   throw new Error("boom")
 }
 
 describe("timers", () => {
-  it.scoped("once fires once after its delay; a second timer with the same key replaces the first; different keys are independent", () =>
+  it.effect("once fires once after its delay; a second timer with the same key replaces the first; different keys are independent", () =>
     local(Effect.gen(function*() {
       const ticks: Array<string> = []
       const { act } = yield* make(ticks)
@@ -76,7 +77,7 @@ describe("timers", () => {
     })))
 
   for (const how of ["cancelled", "replaced", "restarted"] as const) {
-    it.scoped(`law 41: a queued tick is not handled if its timer is ${how} before`, () =>
+    it.effect(`law 41: a queued tick is not handled if its timer is ${how} before`, () =>
       local(Effect.gen(function*() {
         const letters = yield* deadLetters
         const ticks: Array<string> = []
@@ -110,7 +111,7 @@ describe("timers", () => {
       })))
   }
 
-  it.scoped("law 41: a timer that was cancelled, replaced, or ended by a restart takes no further step of its schedule", () =>
+  it.effect("law 41: a timer that was cancelled, replaced, or ended by a restart takes no further step of its schedule", () =>
     local(Effect.gen(function*() {
       for (const how of ["cancelled", "replaced", "restarted", "stopped"] as const) {
         let steps = 0
@@ -128,7 +129,7 @@ describe("timers", () => {
       }
     })))
 
-  it.scoped("law 41: a restart or a stop ends all timers, and a restarted actor sets its own", () =>
+  it.effect("law 41: a restart or a stop ends all timers, and a restarted actor sets its own", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const ticks: Array<string> = []
@@ -145,7 +146,7 @@ describe("timers", () => {
       expect(letters.map(({ reason }) => reason)).toEqual(["poison"])
     })))
 
-  it.effect.prop(
+  property.effect(
     "law 41: the ticks agree with a table of deadlines, whatever timers are set, replaced, cancelled or restarted",
     [FastCheck.array(
       FastCheck.oneof(
@@ -206,7 +207,7 @@ describe("timers", () => {
     { fastCheck: { numRuns: scaled(25) } }
   )
 
-  it.scoped("a timer that its own tick sets again continues, and one that its own tick cancels does not", () =>
+  it.effect("a timer that its own tick sets again continues, and one that its own tick cancels does not", () =>
     local(Effect.gen(function*() {
       const ticks: Array<string> = []
       const { act } = yield* make(ticks, {
@@ -226,7 +227,7 @@ describe("timers", () => {
       expect(ticks.toSorted()).toEqual(["again", "again", "again", "never again"])
     })))
 
-  it.scoped("law 42: the ticks of `every` never overlap: the next delay begins after a slow handler has ended", () =>
+  it.effect("law 42: the ticks of `every` never overlap: the next delay begins after a slow handler has ended", () =>
     local(Effect.gen(function*() {
       const begun: Array<number> = []
       let active = 0
@@ -246,7 +247,7 @@ describe("timers", () => {
       expect(most).toBe(1)
     })))
 
-  it.scoped("law 42: a tick that waits behind other messages remains one tick, however late it is handled", () =>
+  it.effect("law 42: a tick that waits behind other messages remains one tick, however late it is handled", () =>
     local(Effect.gen(function*() {
       const ticks: Array<string> = []
       const { act, ref } = yield* make(ticks)
@@ -258,14 +259,14 @@ describe("timers", () => {
       expect(ticks).toEqual(["tick", "tick"])
     })))
 
-  it.scoped("every follows a schedule, and ends with it", () =>
+  it.effect("every follows a schedule, and ends with it", () =>
     local(Effect.gen(function*() {
       const ticks: Array<string> = []
       const { act } = yield* make(ticks)
       yield* act((self) =>
         self.timers.every(
           "k",
-          Schedule.intersect(Schedule.exponential("1 second"), Schedule.recurs(3)),
+          Schedule.max([Schedule.exponential("1 second"), Schedule.recurs(3)]),
           new Tick({ id: "e" })
         )
       )
@@ -278,7 +279,7 @@ describe("timers", () => {
       expect(ticks.length).toBe(3)
     })))
 
-  it.scoped("a tick whose handler crashes is `poison`, and with resume the timer continues", () =>
+  it.effect("a tick whose handler crashes is `poison`, and with resume the timer continues", () =>
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const ticks: Array<string> = []
@@ -293,7 +294,7 @@ describe("timers", () => {
       expect(letters.map(({ message, reason }) => [message, reason])).toEqual([[new Tick({ id: "t" }), "poison"]])
     })))
 
-  it.scoped("a full mailbox loses no tick of a timer, and its capacity stays the same", () =>
+  it.effect("a full mailbox loses no tick of a timer, and its capacity stays the same", () =>
     local(Effect.gen(function*() {
       const ticks: Array<string> = []
       const ref = yield* ActorSystem.spawn(clock(ticks), { mailbox: Mailbox.bounded(1, "fail") })

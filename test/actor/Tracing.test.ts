@@ -7,6 +7,7 @@ import * as Tracer from "effect/Tracer"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
+import * as OldTracer from "../old/Tracer.js"
 import { settle } from "./instances.js"
 
 class Plain extends Actor.Message("Plain", { hops: Schema.Int }) {}
@@ -18,7 +19,7 @@ type Words = Plain | Effectful | Get
 const recorder = () => {
   const spans: Array<string> = []
   const paths = new Map<string, string>()
-  const native = Tracer.make({
+  const native = OldTracer.make({
     span: (name, parent, context, links, startTime, kind) => {
       const above = Option.isSome(parent) ? `${paths.get(parent.value.spanId) ?? "?"} > ` : ""
       const spanId = `${spans.length}`
@@ -44,7 +45,7 @@ const recorder = () => {
     },
     context: (run) => run()
   })
-  return { spans, layer: Layer.setTracer(native) }
+  return { spans, layer: Layer.succeed(Tracer.Tracer, native) }
 }
 
 /** A plain handler that tells the next actor, and an effectful one that asks the last. */

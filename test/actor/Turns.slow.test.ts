@@ -2,11 +2,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
-import * as FiberId from "effect/FiberId"
+import type * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Actor from "synod/actor/Actor"
@@ -15,6 +13,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import { Dispatcher, eventLoop, type Turns } from "synod/actor/Dispatcher"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import * as OldFiber from "../old/Fiber.js"
 import { turn } from "../virtualTime.js"
 import { deadLetters, settle } from "./support.js"
 
@@ -95,7 +94,7 @@ describe("law 58: very many actors let the event loop run in time", () => {
     const children = Array.from({ length: many }, (_, i) => ({ id: `${i}`, behavior }))
     return Effect.gen(function*() {
       const group = yield* ActorSystem.spawnGroup(Supervision.group({ strategy: "one-for-all", children }))
-      const restart = Effect.zipRight(
+      const restart = Effect.andThen(
         ActorRef.tell(group.children["0"]!, new Ping({ n: 0 })),
         Effect.repeat(turn, { until: () => work.millis >= 3 * many })
       )
@@ -105,9 +104,9 @@ describe("law 58: very many actors let the event loop run in time", () => {
 
   it.effect("and an actor that starts under `runSync` does not wait", () =>
     Effect.gen(function*() {
-      const runtime = yield* Effect.runtime<ActorSystem.ActorSystem>()
+      const runtime = yield* Effect.context<ActorSystem.ActorSystem>()
       const { behavior } = idle()
-      for (let i = 0; i < 100; i++) Runtime.runSync(runtime)(ActorSystem.spawn(behavior))
+      for (let i = 0; i < 100; i++) Effect.runSyncWith(runtime)(ActorSystem.spawn(behavior))
       const { stats } = yield* ActorSystem.ActorSystem
       expect(yield* stats).toMatchObject({ spawned: 100 })
     }).pipe(
@@ -156,9 +155,9 @@ describe("the turn of an actor includes", () => {
       const letters = yield* deadLetters
       const ref = yield* ActorSystem.spawn(behavior, { drain: "dead-letter" })
       ActorRef.unsafeTell(ref, new Ping({ n: 0 }))
-      const stopping = yield* Effect.fork(ActorSystem.stop(ref))
+      const stopping = yield* Effect.forkChild(ActorSystem.stop(ref))
       yield* settle
-      expect(stopping.unsafePoll()).not.toBe(null)
+      expect(stopping.pollUnsafe()).not.toBe(undefined)
       expect([seen, letters.map(({ reason }) => reason)]).toEqual([[], ["terminated"]])
     }).pipe(Effect.scoped, Effect.provide(system))
   })
@@ -167,11 +166,11 @@ describe("the turn of an actor includes", () => {
     "an incarnation whose fiber is interrupted from outside while it %s ends exactly once",
     (when) =>
       Effect.gen(function*() {
-        let fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined
+        let fiber: Fiber.Fiber<unknown, unknown> | undefined
         const behavior = Actor.make("found", { messages: [Ping], initial: () => 0 }).on({
           Ping: (n) =>
             Effect.sync(() => {
-              fiber = Option.getOrUndefined(Fiber.getCurrentFiber())
+              fiber = Option.getOrUndefined(OldFiber.getCurrentFiber())
               return n + 1
             })
         })
@@ -181,7 +180,7 @@ describe("the turn of an actor includes", () => {
           yield* settle
         }
         if (when === "has mail") ActorRef.unsafeTell(ref, new Ping({ n: 3 }))
-        fiber!.unsafeInterruptAsFork(FiberId.none)
+        fiber!.interruptUnsafe()
         if (when === "is told afterwards") ActorRef.unsafeTell(ref, new Ping({ n: 3 }))
         expect(yield* ActorSystem.await(ref)).toMatchObject({ reason: { _tag: "Stopped" } })
         const { stats } = yield* ActorSystem.ActorSystem

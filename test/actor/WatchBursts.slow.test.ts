@@ -1,7 +1,7 @@
 /** One handler watches very many actors of another node. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import type * as Network from "synod/network/Network"
@@ -45,7 +45,7 @@ const watchAll = (then: (last: ActorRef.ActorRef<Note>, link: { isCut: boolean }
     return { heard, link, near }
   })
 
-it.scoped.each(["unsafeTell", "tell"] as const)(
+it.effect.each(["unsafeTell", "tell"] as const)(
   "the watches leave in later turns, each once, and no %s overtakes them",
   (how) =>
     Effect.gen(function*() {
@@ -57,12 +57,12 @@ it.scoped.each(["unsafeTell", "tell"] as const)(
     })
 )
 
-it.scoped("each watch fires once if the session ends before it has left", () =>
+it.effect("each watch fires once if the session ends before it has left", () =>
   Effect.gen(function*() {
     const { heard } = yield* watchAll((last, link) => {
       link.isCut = true
       Reflect.get(last, "system").remote.lose(b)
     })
-    yield* Effect.zipRight(heard(count), TestClock.adjust("10 seconds"))
+    yield* Effect.andThen(heard(count), TestClock.adjust("10 seconds"))
     expect(yield* heard(count)).toEqual(Array.from({ length: count }, () => "NodeLost"))
   }))

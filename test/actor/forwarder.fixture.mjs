@@ -1,6 +1,6 @@
 // The behaviour of ThreadNeighbours.live.test.ts, with and without a thread.
-import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import * as Effect from "effect/Effect"
 import * as Actor from "../../build/src/actor/Actor.js"
 import * as ActorRef from "../../build/src/actor/ActorRef.js"
 import * as ActorThread from "../../build/src/actor/ActorThread.js"

@@ -1,7 +1,8 @@
 /** Actors that record their starts, releases and messages in a journal. */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
+import type * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -46,7 +47,7 @@ export const scribe = (journal: Array<string>, name: string, options: Options = 
     messages: [Say, Do, Count],
     initial: (self: Self<Words>) => {
       instance++
-      return Effect.zipRight(
+      return Effect.andThen(
         hold(journal, `${name}.${instance}`),
         options.initial?.(instance, self) ?? Effect.succeed(0)
       )
@@ -73,7 +74,7 @@ export const local = Effect.provide(ActorSystem.layerLocal())
 
 /** Lets time pass, and waits until everything that it woke is done. */
 export const pass = (duration: Parameters<typeof adjust>[0]) =>
-  Effect.zipRight(settle, Effect.zipRight(adjust(duration), settle))
+  Effect.andThen(settle, Effect.andThen(adjust(duration), settle))
 
 /** Collects the events of a stream from here on in a list. */
 export const listen = <A>(topic: (system: ActorSystem.ActorSystemService) => Stream.Stream<A>) =>
@@ -86,8 +87,8 @@ export const listen = <A>(topic: (system: ActorSystem.ActorSystemService) => Str
   })
 
 /** Returns immediately whether a fiber has ended. */
-export const isDone = <A, E>(fiber: Fiber.RuntimeFiber<A, E>): Effect.Effect<boolean> =>
-  Effect.map(Fiber.poll(fiber), (exit) => exit._tag === "Some")
+export const isDone = <A, E>(fiber: Fiber.Fiber<A, E>): Effect.Effect<boolean> =>
+  Effect.map(Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())), (exit) => exit._tag === "Some")
 
 export const failureOf = <A, E>(exit: Exit.Exit<A, E>): E | undefined =>
   Exit.isFailure(exit) && exit.cause._tag === "Fail" ? exit.cause.error : undefined

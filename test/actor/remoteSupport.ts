@@ -14,6 +14,7 @@ import type { DeadLetter } from "synod/actor/DeadLetters"
 import type { Reason } from "synod/actor/DeathWatch"
 import * as NodeId from "synod/core/NodeId"
 import * as Network from "synod/network/Network"
+import * as OldSchema from "../old/Schema.js"
 import { settle } from "./instances.js"
 
 export const [a, b] = [NodeId.make("a"), NodeId.make("b")]
@@ -63,12 +64,12 @@ export class Refuse
 export class Break extends Actor.Request("Break", { success: Schema.Int }) {}
 /** A node that is admitted answers it. */
 export class Wait
-  extends Actor.Request("Wait", { payload: { kind: Schema.Literal("never", "yields") }, success: Schema.Int })
+  extends Actor.Request("Wait", { payload: { kind: Schema.Literals(["never", "yields"]) }, success: Schema.Int })
 {}
 export class Whisper extends Actor.Message("Whisper", { to: ActorRef.schema(diary([])), text: Schema.String }) {}
 export class Who extends Actor.Request("Who", { success: ActorRef.schema(diary([])) }) {}
 /** A class made by Schema itself, which is supported too. */
-export class Scale extends Schema.TaggedRequest<Scale>()("Scale", {
+export class Scale extends OldSchema.TaggedRequest<Scale>()("Scale", {
   payload: { by: Schema.Int },
   success: Schema.Date,
   failure: Schema.Never

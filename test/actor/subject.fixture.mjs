@@ -1,12 +1,11 @@
 // The actors of Placements.live.test.ts. In a worker thread, this module also runs their node.
+import * as Schema from "effect/Schema"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
-import * as Schedule from "effect/Schedule"
-import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import * as Schedule from "effect/Schedule"
+import * as References from "effect/References"
+import * as Layer from "effect/Layer"
 import { workerData } from "node:worker_threads"
 import * as Actor from "../../build/src/actor/Actor.js"
 import * as ActorRef from "../../build/src/actor/ActorRef.js"
@@ -45,7 +44,7 @@ export const Break = request("Break", Schema.Void)
 export const Later = request("Later", Schema.String)
 export const Stashed = request("Stashed", Schema.Void, { n: Schema.Int })
 export const Endless = request("Endless", Schema.Void)
-export const Via = request("Via", ref, { route: Schema.Array(ref), hop: Schema.optional(Schema.Literal("never", "crash")) }, Refused)
+export const Via = request("Via", ref, { route: Schema.Array(ref), hop: Schema.optional(Schema.Literals(["never", "crash"])) }, Refused)
 export const Call = request("Call", Schema.String, { ref })
 export const Subscribe = request("Subscribe", Schema.Void, { topic: Schema.String })
 export const Register = request("Register", Schema.Void, { key: Schema.String })
@@ -55,7 +54,7 @@ export const Numbers = Actor.StreamRequest("Numbers", {
   success: Schema.Int,
   failure: Refused
 })
-export const Blobs = Actor.StreamRequest("Blobs", { payload: { count: Schema.Int }, success: Schema.Uint8ArrayFromSelf })
+export const Blobs = Actor.StreamRequest("Blobs", { payload: { count: Schema.Int }, success: Schema.Uint8Array })
 /** Like `Add`, but the later numbers take time. So a window of them waits when their sender is done. */
 export const Result = Actor.Message("Result", { n: Schema.Int })
 /** Watches an actor. Its termination adds a 0. */
@@ -104,11 +103,11 @@ export const subject = (test) => {
         state.isOpen
           ? (state.list.push(stashed.n), Actor.reply(undefined, state))
           : (self.unsafeStash(stashed), Actor.later(state)),
-      Endless: () => Actor.interruptible(Effect.onInterrupt(Effect.zipRight(say("began"), Effect.never), () => say("left"))),
+      Endless: () => Actor.interruptible(Effect.onInterrupt(Effect.andThen(say("began"), Effect.never), () => say("left"))),
       Via: (state, via) => {
         const next = via.route[via.route.indexOf(self.ref) + 1]
         if (next === undefined && via.hop === "never") {
-          return Actor.interruptible(Effect.onInterrupt(Effect.zipRight(say("began"), Effect.never), () => say("left")))
+          return Actor.interruptible(Effect.onInterrupt(Effect.andThen(say("began"), Effect.never), () => say("left")))
         }
         if (next === undefined) return Actor.reply(self.ref, state)
         self.forward(next, via)
@@ -183,14 +182,14 @@ const Host = Actor.make("host", {
 })
 export const hosts = Receptionist.key("hosts", Host)
 
-const quietly = (effect) => Logger.withMinimumLogLevel(effect, LogLevel.None)
+const quietly = (effect) => Effect.provideService(effect, References.MinimumLogLevel, "None")
 
 export const host = quietly(Effect.flatMap(ActorSystem.spawn(Host), (ref) => Receptionist.register(hosts, ref)))
 
 if (workerData?.subjects !== undefined) {
   const network = Network.layerWorkers({ node: "b", peers: workerData.subjects })
   const system = Layer.provide(ActorSystem.layer({ node: "b", nodes: ["a"] }), network)
-  Effect.zipRight(host, Effect.never).pipe(
+  Effect.andThen(host, Effect.never).pipe(
     Effect.scoped,
     Effect.provide(system),
     quietly,

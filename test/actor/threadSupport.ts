@@ -2,7 +2,6 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Runtime from "effect/Runtime"
 import { EventEmitter } from "node:events"
 import { MessageChannel } from "node:worker_threads"
 import * as Actor from "synod/actor/Actor"
@@ -10,6 +9,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as ActorThread from "synod/actor/ActorThread"
 import { type Platform, ThreadPlatform } from "synod/actor/internal/threads/platform"
 import { serveOn } from "synod/actor/internal/threads/serve"
+import * as OldRuntime from "../old/Runtime.js"
 
 /** Spawns an actor on a thread. Returns its ref, the system of the thread, and an Effect that kills the thread. */
 export const onThread = (
@@ -18,7 +18,7 @@ export const onThread = (
   spawnWith = ActorSystem.spawn
 ) =>
   Effect.gen(function*() {
-    const fork = Runtime.runFork(Runtime.updateContext(yield* Effect.runtime<never>(), () => Context.empty()))
+    const fork = Effect.runForkWith(OldRuntime.updateContext(yield* Effect.context<never>(), () => Context.empty()))
     let system: ActorSystem.ActorSystemService
     let terminate: () => void
     const initial = (self: never) =>

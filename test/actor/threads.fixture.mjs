@@ -1,7 +1,7 @@
 // The behaviours of Threads.live.test.ts. Each of their threads loads this module.
+import * as Schema from "effect/Schema"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import process from "node:process"
 import { threadId } from "node:worker_threads"
@@ -14,7 +14,7 @@ export const Event = Actor.Message("Event", { text: Schema.String })
 export const Report = Actor.Message("Report", { to: ref })
 export const Add = Actor.Message("Add", { n: Schema.Int })
 export const Pass = Actor.Message("Pass", { route: Schema.Array(ref) })
-export const End = Actor.Message("End", { by: Schema.Literal("throw", "exit", "uncaught", "stop", "timer") })
+export const End = Actor.Message("End", { by: Schema.Literals(["throw", "exit", "uncaught", "stop", "timer"]) })
 export const Open = Actor.Message("Open")
 export const Where = Actor.Request("Where", {
   success: Schema.Struct({ thread: Schema.Int, sum: Schema.Int, self: ref })

@@ -1,6 +1,6 @@
 // The behaviour of ThreadLaws.live.test.ts, with and without a thread.
-import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import * as Effect from "effect/Effect"
 import * as Actor from "../../build/src/actor/Actor.js"
 import * as ActorThread from "../../build/src/actor/ActorThread.js"
 import * as Receptionist from "../../build/src/actor/Receptionist.js"

@@ -47,7 +47,7 @@ const misuses = [
   )
 ]
 
-describe.sequential("synod bench", () => {
+describe("synod bench", () => {
   it("refuses a suite that does not run on Effect 4, before it builds that edition", async () => {
     assert.include(refusal(await synod(["bench", "lock", "--effect4"])), "--effect4 takes pages")
   })

@@ -1,4 +1,4 @@
-import { Effect, Layer, Logger, LogLevel, ManagedRuntime } from "effect"
+import { Effect, Layer, ManagedRuntime, References } from "effect"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -25,7 +25,7 @@ const folder = () => {
 const node = async (options) => {
   const http = await address()
   const layer = ActorNode.layer([Account], { http, tokens, handoverTimeout: 100, timeout: "1 minute", ...options })
-  const runtime = ManagedRuntime.make(Layer.provideMerge(layer, Logger.minimumLogLevel(LogLevel.None)))
+  const runtime = ManagedRuntime.make(Layer.provideMerge(layer, Layer.succeed(References.MinimumLogLevel, "None")))
   onTestFinished(() => runtime.dispose())
   await runtime.runPromise(Effect.void)
   return {
@@ -40,7 +40,7 @@ describe("synod actors", { concurrent: false }, () => {
     const path = folder()
     const peers = { a: await address(), b: await address() }
     const [a, b] = await Promise.all(["a", "b"].map((id) => node({ id, peers, data: path(id), partitions: 4 })))
-    await a.run(Effect.zipRight(openAccounts, Effect.timeoutOption(traffic(5), 300)))
+    await a.run(Effect.andThen(openAccounts, Effect.timeoutOption(traffic(5), 300)))
     await Promise.all([a.stop(), b.stop()])
     const survivor = await node({ id: "a", peers, data: path("a") })
     const file = path("bank.actors")

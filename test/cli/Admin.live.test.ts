@@ -1,7 +1,7 @@
 /** `synod admin` against members over HTTP. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { Tokens } from "synod/cluster/http/tokens"
@@ -15,7 +15,7 @@ const admin = (...words: ReadonlyArray<string>) => Effect.promise(() => call(["a
 const widest = (text: string) => Math.max(...text.split("\n").map((line) => line.length))
 
 describe("synod admin", () => {
-  it.scopedLive(
+  it.live(
     "shows the members, adds and removes one, and transfers the leadership",
     () =>
       quiet(Effect.gen(function*() {
@@ -65,7 +65,7 @@ describe("synod admin", () => {
       }))
   )
 
-  it.scopedLive(
+  it.live(
     "uses a token and certificates, and says in one line what is wrong with them",
     () =>
       quiet(Effect.gen(function*() {
@@ -76,7 +76,7 @@ describe("synod admin", () => {
         const { start } = yield* makeCluster("a", {
           secrets: {
             certificates: { ...loopback, ca: authority },
-            tokens: Either.getOrThrow(Tokens.parse(JSON.stringify(tokens)))
+            tokens: Result.getOrThrow(Tokens.parse(JSON.stringify(tokens)))
           }
         })
         const { url } = yield* start("a")

@@ -1,10 +1,10 @@
 /** How `synod admin` reports a change that has gone to one endpoint after the other. */
-import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
-import * as HttpClientResponse from "@effect/platform/HttpClientResponse"
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as HttpClientRequest from "effect/http/HttpClientRequest"
+import * as HttpClientResponse from "effect/http/HttpClientResponse"
 import { changeAtAny } from "synod/cli/internal/admin/connection"
-import { statusError, transportError } from "synod/edition/HttpErrors"
+import { statusError, transportError } from "synod/server/client/internal/httpErrors"
 
 const request = HttpClientRequest.get("http://member")
 const failed = (code: string) => transportError(request, Object.assign(new Error(), { code }))

@@ -9,6 +9,7 @@ import * as Http from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import type { KeyValueService } from "synod/services/KeyValue"
+import * as OldEffect from "../old/Effect.js"
 import { inSoak } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { eventually, makeCluster, temporaryFolder } from "./cluster.js"
@@ -18,7 +19,7 @@ const admin = (...words: ReadonlyArray<string>) => Effect.promise(() => call(["a
 
 /** Writes the same number under two keys, again and again, with other keys between them. */
 const load = (store: KeyValueService) =>
-  Effect.iterate(0, {
+  OldEffect.iterate(0, {
     while: () => true,
     body: (i) =>
       Effect.as(
@@ -38,7 +39,7 @@ const contentOf = (store: KeyValueService) =>
 
 describe("a backup", () => {
   for (const store of ["disk", ...inSoak("memory" as const)] as const) {
-    it.scopedLive(
+    it.live(
       `of a store in ${store} is taken under load, and a new cluster begins with it`,
       () =>
         quiet(Effect.gen(function*() {
@@ -47,10 +48,10 @@ describe("a backup", () => {
           const { leases, putBytes } = first!.store
           yield* first!.store.put("plain", "ä\u0000\ud83d\ude00\n")
           const { lease } = yield* leases.grant("5 seconds")
-          const renewing = yield* Effect.fork(Effect.forever(Effect.delay(leases.keepAlive(lease), "200 millis")))
+          const renewing = yield* Effect.forkChild(Effect.forever(Effect.delay(leases.keepAlive(lease), "200 millis")))
           yield* putBytes("logo", { bytes: new Uint8Array([137, 0, 255]), contentType: "image/png" })
           yield* putBytes("worker", { bytes: new TextEncoder().encode("here"), lease })
-          const writing = yield* Effect.fork(load(first!.store))
+          const writing = yield* Effect.forkChild(load(first!.store))
           yield* eventually(Effect.map(second!.store.get("left"), Option.isSome))
           const folder = yield* temporaryFolder
           const file = join(folder, "backup")
@@ -101,7 +102,7 @@ describe("a backup", () => {
     )
   }
 
-  it.scopedLive("restores into Multi-Paxos too", () =>
+  it.live("restores into Multi-Paxos too", () =>
     quiet(Effect.gen(function*() {
       const { start } = yield* makeCluster("a")
       const { store, url } = yield* start("a")
@@ -118,7 +119,7 @@ describe("a backup", () => {
       yield* one!.store.put("k", "w")
     })))
 
-  it.scopedLive(
+  it.live(
     "that is damaged, cut off or foreign is refused before anything is written",
     () =>
       quiet(Effect.gen(function*() {
@@ -159,7 +160,7 @@ describe("a backup", () => {
       }))
   )
 
-  it.scopedLive(
+  it.live(
     "that was restored in part starts no node, and can be restored again",
     () =>
       quiet(Effect.gen(function*() {
@@ -186,7 +187,7 @@ describe("a backup", () => {
       }))
   )
 
-  it.scopedLive(
+  it.live(
     "ends with one line, and without a file, when the answer is cut or damaged, or the disk is full",
     () =>
       quiet(Effect.gen(function*() {
@@ -194,7 +195,7 @@ describe("a backup", () => {
           `{"synod":"backup/1","cluster":"synod","node":"a","revision":1,"keys":9}\n{"key":"a","value":"1"}\n`
         let tail: string | undefined
         const server = yield* Effect.acquireRelease(
-          Effect.async<Http.Server>((resume) => {
+          Effect.callback<Http.Server>((resume) => {
             const server = Http.createServer((_, answer) => {
               if (tail === undefined) answer.write(lines, () => answer.destroy())
               else answer.end(lines + tail)

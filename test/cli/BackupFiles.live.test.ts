@@ -9,6 +9,7 @@ import { describe, expect, it } from "vitest"
 import { Decoder, makeEncoder } from "../../src/cluster/internal/backup/format.js"
 import { folder } from "../durable/actors/actor-node/live.js"
 import { startReady } from "../durable/actors/operations/services.js"
+import * as OldSchema from "../old/Schema.js"
 import { unpackData } from "../released/support.js"
 import { call, refusal } from "./support.js"
 
@@ -104,7 +105,7 @@ describe("a backup", { concurrent: false }, () => {
   })
 
   it("gives states that set-state puts back", async () => {
-    const State = Schema.Struct({ cents: Schema.BigIntFromSelf, at: Schema.DateFromSelf, since: Schema.Date })
+    const State = Schema.Struct({ cents: Schema.BigInt, at: OldSchema.DateFromSelf, since: Schema.Date })
     class Put extends Actor.Request("Put", { payload: { next: Schema.UndefinedOr(State) }, success: State }) {}
     const Wallet = DurableActor.make("Wallet", {
       messages: [Put],

@@ -9,7 +9,7 @@ import process from "node:process"
 import type { Report } from "../../src/lab/benchmark/Benchmark.js"
 import { folderOnDisk } from "../../src/lab/benchmark/internal/disk.js"
 import { freePorts } from "../../src/lab/benchmark/internal/ports.js"
-import { repository } from "../edition/repository.js"
+import { repository } from "../repository.js"
 import { buildFirst, built, refusal, synod } from "./support.js"
 
 buildFirst()

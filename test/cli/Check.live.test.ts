@@ -8,7 +8,7 @@ buildFirst()
 
 const reportOf = (stdout: string) => JSON.parse(stdout)
 
-describe.sequential("synod check", () => {
+describe("synod check", () => {
   it("visits every state and prints the verdicts", async () => {
     const { status, stdout } = await synod(["check", "two-phase-commit", "--resource-managers", "3", "--json"])
     assert.strictEqual(status, 0)

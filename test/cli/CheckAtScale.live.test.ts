@@ -4,7 +4,7 @@ import { buildFirst, call, refusal, synod } from "./support.js"
 
 buildFirst()
 
-describe.sequential("synod check, on several threads and by random walks", () => {
+describe("synod check, on several threads and by random walks", () => {
   it("--workers 2 gives the same counts as one worker", async () => {
     const { status, stdout } = await synod([
       "check",

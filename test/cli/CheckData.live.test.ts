@@ -22,7 +22,7 @@ const contentOf = (folder: string): ReadonlyArray<string> =>
 
 describe("synod admin check", () => {
   for (const algorithm of ["raft", ...inSoak("multi-paxos" as const)] as const) {
-    it.scopedLive(
+    it.live(
       `says what data of ${algorithm} hold, also while the member runs, and changes nothing`,
       () =>
         quiet(Effect.gen(function*() {
@@ -53,12 +53,12 @@ describe("synod admin check", () => {
     )
   }
 
-  it.scopedLive("reads all of a store on disk, also while the member writes, and changes nothing", () =>
+  it.live("reads all of a store on disk, also while the member writes, and changes nothing", () =>
     quiet(Effect.gen(function*() {
       const { folder, start } = yield* makeCluster("a", { settings: { store: "disk", snapshotEvery: 16 } })
       const member = yield* start("a")
       for (let i = 0; i < 40; i++) yield* member.store.put(`k${i}`, `value ${i}`)
-      const writing = yield* Effect.fork(Effect.forever(member.store.put("k0", "again")))
+      const writing = yield* Effect.forkChild(Effect.forever(member.store.put("k0", "again")))
       assert.deepInclude(yield* check(join(folder, "a")), { status: 0, stderr: "" })
       yield* Fiber.interrupt(writing)
       yield* member.stop
@@ -87,7 +87,7 @@ describe("synod admin check", () => {
       }
     })))
 
-  it.scopedLive("finds a damaged row while the member writes others", () =>
+  it.live("finds a damaged row while the member writes others", () =>
     quiet(Effect.gen(function*() {
       const { folder, start } = yield* makeCluster("a", { settings: { store: "disk", snapshotEvery: 16 } })
       const first = yield* start("a")
@@ -98,13 +98,13 @@ describe("synod admin check", () => {
       const [bytes, fd] = [readFileSync(file), openSync(file, "r+")]
       for (let at = bytes.indexOf("a cold"); at >= 0; at = bytes.indexOf("a cold", at + 1)) writeSync(fd, "A", at)
       closeSync(fd)
-      yield* Effect.fork(Effect.forever(member.store.put("hot", "again")))
+      yield* Effect.forkChild(Effect.forever(member.store.put("hot", "again")))
       const { status, stdout } = yield* check(join(folder, "a"))
       assert.strictEqual(status, 1)
       assert.include(JSON.parse(stdout).problem, "do not match their checksums")
     })))
 
-  it.scopedLive("reads the pages of a snapshot that no value needs", () =>
+  it.live("reads the pages of a snapshot that no value needs", () =>
     quiet(Effect.gen(function*() {
       const { folder, start } = yield* makeCluster("a", { settings: { pagedImageBytes: 65_536 } })
       const member = yield* start("a")
@@ -125,7 +125,7 @@ describe("synod admin check", () => {
       assert.include(JSON.parse((yield* check(join(folder, "a"))).stdout).problem, "its bytes are damaged")
     })))
 
-  it.scopedLive("names the damaged file and the position in it", () =>
+  it.live("names the damaged file and the position in it", () =>
     quiet(Effect.gen(function*() {
       const { folder, start } = yield* makeCluster("a", { settings: { snapshotEvery: 64, pagedImageBytes: 65_536 } })
       const member = yield* start("a")

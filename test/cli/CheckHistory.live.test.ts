@@ -23,7 +23,7 @@ const judge = async (path: string, ...args: ReadonlyArray<string>) => {
 
 const isovista = ["--format", "isovista", "--model", "kv"]
 
-describe.sequential("synod check-history --consistency", () => {
+describe("synod check-history --consistency", () => {
   const fractured = ["w(1,1,1,1)", "w(2,1,1,1)", "r(1,1,2,2)", "r(2,0,2,2)"]
 
   it("checks whole transactions if the format has them, and single operations on request", async () => {
@@ -99,7 +99,7 @@ describe.sequential("synod check-history --consistency", () => {
   })
 })
 
-describe.sequential("the exit status of synod check-history", () => {
+describe("the exit status of synod check-history", () => {
   const edn = ["--format", "jepsen-edn", "--model", "cas-register"]
   const read = (value: number) =>
     file(`read${value}.edn`, [

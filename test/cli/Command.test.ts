@@ -1,8 +1,8 @@
 /** The parser of the command line. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
-import * as FastCheck from "effect/FastCheck"
+import * as Result from "effect/Result"
+import * as FastCheck from "fast-check"
 import * as Command from "synod/cli/internal/arguments/command"
 import * as Inputs from "synod/cli/internal/arguments/inputs"
 import { choice, integer } from "synod/cli/internal/arguments/options"
@@ -18,9 +18,9 @@ const read = (...words: ReadonlyArray<string>) => {
     tags: Inputs.text("tag").pipe(Inputs.repeated),
     json: Inputs.boolean("json")
   }, (given) => Effect.sync(() => seen = given))
-  const run = Either.flatMap(Command.sorted("try", command.described, words), command.read)
-  if (Either.isLeft(run)) return run.left.line
-  Effect.runSync(run.right)
+  const run = Result.flatMap(Command.sorted("try", command.described, words), command.read)
+  if (Result.isFailure(run)) return run.failure.line
+  Effect.runSync(run.success)
   return seen
 }
 

@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from "node:fs"
 import { dirname } from "node:path"
 import { call, refusal } from "./support.js"
 
-describe.sequential("synod demo", () => {
+describe("synod demo", () => {
   it("crashes a leader and isolates a node under load, and the history is linearizable", async () => {
     const { status, stderr, stdout } = await call(["demo", "--json"])
     assert.strictEqual(status, 0, stderr)

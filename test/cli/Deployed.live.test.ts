@@ -48,7 +48,7 @@ it("the members of the StatefulSet have the names of the pods", async () => {
 })
 
 describe.skipIf(!hasSystemd)(`the unit${hasSystemd ? "" : " (skipped: no systemd-analyze here)"}`, () => {
-  it.scopedLive("is accepted by systemd", () =>
+  it.live("is accepted by systemd", () =>
     Effect.gen(function*() {
       const file = join(yield* temporaryFolder, "synod.service")
       // systemd looks for the program
@@ -61,7 +61,7 @@ describe.skipIf(!hasSystemd)(`the unit${hasSystemd ? "" : " (skipped: no systemd
 describe.skipIf(!hasNamespaces)(`a container${hasNamespaces ? "" : " (skipped: no namespaces here)"}`, () => {
   buildFirst()
 
-  it.scopedLive(
+  it.live(
     "with a read-only root runs a node as its first process, which stops on SIGTERM",
     () =>
       Effect.gen(function*() {

@@ -5,7 +5,7 @@ import { symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import process from "node:process"
-import { packages, repository } from "../edition/repository.js"
+import { packages, repository } from "../repository.js"
 import { buildFirst, built, refusal, run } from "./support.js"
 
 buildFirst()

@@ -19,7 +19,7 @@ beforeAll(() => {
 const shell = (line: string) =>
   run("bash", ["-c", `synod() { "${process.execPath}" "${built}" "$@"; }; edges="${edges}"; cd "${folder}"; ${line}`])
 
-describe.sequential("a command whose environment fails", () => {
+describe("a command whose environment fails", () => {
   it("ends without a message if the reader of its output closes the pipe", async () => {
     const { stderr, stdout } = await shell("synod graph wcc --edges $edges | head -1; echo ${PIPESTATUS[0]}")
     assert.deepStrictEqual([stdout, stderr], ["0 0\n141\n", ""])

@@ -13,7 +13,7 @@ interface Answer {
 }
 
 const ask = (port: number, path: string, options: Http.RequestOptions = {}): Effect.Effect<Answer> =>
-  Effect.async((resume) => {
+  Effect.callback((resume) => {
     const request = Http.request({ host: "127.0.0.1", port, path, ...options }, (response) => {
       let body = ""
       response.setEncoding("utf8").on("data", (text: string) => {
@@ -31,7 +31,7 @@ const ask = (port: number, path: string, options: Http.RequestOptions = {}): Eff
 const explorer = ofSystem(singleDecreePaxos({ servers: 3, clients: 2, network: networkOf("unordered") }))
 
 describe("synod explore", () => {
-  it.scopedLive("serves a page for each place, at the path of its numbers", () =>
+  it.live("serves a page for each place, at the path of its numbers", () =>
     Effect.gen(function*() {
       const { port } = yield* make(explorer, 0)
       expect(yield* ask(port, "/")).toEqual({ status: 302, location: "/0", body: "" })
@@ -43,7 +43,7 @@ describe("synod explore", () => {
       expect(yield* ask(port, "/0/0")).toEqual(second)
     }))
 
-  it.scopedLive("explains why a place does not exist, and answers only GET requests from this machine", () =>
+  it.live("explains why a place does not exist, and answers only GET requests from this machine", () =>
     Effect.gen(function*() {
       const { port } = yield* make(explorer, 0)
       const refusals = [
@@ -60,7 +60,7 @@ describe("synod explore", () => {
       }
     }))
 
-  it.scopedLive("names the option if the port is in use", () =>
+  it.live("names the option if the port is in use", () =>
     Effect.gen(function*() {
       const { port } = yield* make(explorer, 0)
       const { message } = yield* Effect.flip(make(explorer, port))

@@ -1,17 +1,17 @@
 /** The times that the filters of lists and repairs take. */
-import { Either } from "effect"
 import { failureFilters } from "synod/cli/internal/actors/filters"
 import { again } from "synod/cli/internal/actors/many"
 import type { Input } from "synod/cli/internal/arguments/inputs"
 import { endIn, startIn } from "synod/cli/internal/arguments/times"
 import { expect, it } from "vitest"
+import * as OldEither from "../old/Either.js"
 
 const { since, until } = failureFilters
 
 /** Returns the time that an option reads from a text, or its refusal. */
 const read = (option: Input<number | undefined>, text: string): string => {
   const options = new Map([[option.described[0]!.name, [text]]])
-  return Either.match(option.read({ options, words: [] }), {
+  return OldEither.match(option.read({ options, words: [] }), {
     onLeft: ({ line }) => line,
     onRight: (millis) => new Date(millis!).toISOString()
   })

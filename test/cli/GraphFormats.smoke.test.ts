@@ -14,7 +14,7 @@ const run = (name: string, text: string, ...args: ReadonlyArray<string>) => {
   return call(["graph", ...args, "--edges", join(folder, name)])
 }
 
-describe.sequential("synod graph", () => {
+describe("synod graph", () => {
   it("gives the same distances for a graph in every format", async () => {
     const names = ["Ada", "Bob Ross", "Cléo", "n10", "n9"]
     for (const seed of seedsTo(1, 4)) {

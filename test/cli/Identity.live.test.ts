@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -11,7 +12,7 @@ import { eventually, makeCluster, temporaryFolder } from "./cluster.js"
 import { call } from "./support.js"
 
 /** A command takes over the output of the process. */
-const oneAtATime = Effect.unsafeMakeSemaphore(1).withPermits(1)
+const oneAtATime = Semaphore.makeUnsafe(1).withPermits(1)
 
 const admin = (...words: ReadonlyArray<string>) =>
   Effect.map(
@@ -48,7 +49,7 @@ const restored = (names: string, files: Record<string, string>, algorithm: "raft
   })
 
 describe.concurrent("the identity of a cluster", () => {
-  it.scopedLive("a member of another backup is refused, and the majority serves", () =>
+  it.live("a member of another backup is refused, and the majority serves", () =>
     quiet(Effect.gen(function*() {
       const { monday, tuesday } = yield* backups
       const { start } = yield* restored("abc", { a: tuesday, b: tuesday, c: monday })
@@ -58,7 +59,7 @@ describe.concurrent("the identity of a cluster", () => {
       assert.equal((yield* Effect.flip(c!.store.get("balance", { timeout: 100 })))._tag, "Unavailable")
     })))
 
-  it.scopedLive("a restored member is refused by a cluster that began empty", () =>
+  it.live("a restored member is refused by a cluster that began empty", () =>
     quiet(Effect.gen(function*() {
       const { folder, start } = yield* restored("abc", {})
       const [a, , c] = yield* Effect.forEach("abc", (id) => start(id), together)
@@ -81,7 +82,7 @@ describe.concurrent("the identity of a cluster", () => {
     })))
 
   for (const algorithm of ["raft", ...inSoak("multi-paxos" as const)] as const) {
-    it.scopedLive(`${algorithm}: a member without data joins a restored cluster, and belongs to it afterwards`, () =>
+    it.live(`${algorithm}: a member without data joins a restored cluster, and belongs to it afterwards`, () =>
       quiet(Effect.gen(function*() {
         const { tuesday } = yield* backups
         const { start } = yield* restored("abc", { a: tuesday, b: tuesday }, algorithm)
@@ -92,7 +93,7 @@ describe.concurrent("the identity of a cluster", () => {
       })))
   }
 
-  it.scopedLive("members without data say that they lack the backup", () =>
+  it.live("members without data say that they lack the backup", () =>
     quiet(Effect.gen(function*() {
       const { start } = yield* restored("abc", { a: (yield* backups).monday })
       const [, b] = yield* Effect.forEach("abc", (id) => start(id), together)
@@ -101,7 +102,7 @@ describe.concurrent("the identity of a cluster", () => {
       )
     })))
 
-  it.scopedLive("a member with another store is refused, the others begin, and it can be started correctly", () =>
+  it.live("a member with another store is refused, the others begin, and it can be started correctly", () =>
     quiet(Effect.gen(function*() {
       const { folder, start } = yield* makeCluster("abc", { settings: fast })
       const [a, , c] = yield* Effect.forEach("abc", (id) => start(id, id === "c" ? { store: "disk" } : {}), together)
@@ -116,7 +117,7 @@ describe.concurrent("the identity of a cluster", () => {
       assert.include((yield* Effect.flip(start("c"))).message, "identity.json")
     })))
 
-  it.scopedLive("a member with another algorithm is refused", () =>
+  it.live("a member with another algorithm is refused", () =>
     quiet(Effect.gen(function*() {
       const { start } = yield* makeCluster("abc", { settings: fast })
       const [, , c] = yield* Effect.forEach(
@@ -127,7 +128,7 @@ describe.concurrent("the identity of a cluster", () => {
       assert.include(yield* c!.outvoted, "--algorithm raft")
     })))
 
-  it.scopedLive("numbers grow with each restore of one backup, and earlier watches fail", () =>
+  it.live("numbers grow with each restore of one backup, and earlier watches fail", () =>
     quiet(Effect.gen(function*() {
       const { lease, monday } = yield* backups
       let last = lease

@@ -15,7 +15,7 @@ import { inSoak } from "../scale.js"
 
 /** Repeats the question until the answer is yes, or until the time limit of the test. */
 const eventually = <E>(holds: Effect.Effect<boolean, E>) =>
-  Effect.repeat(Effect.zipRight(Effect.sleep("20 millis"), Effect.orElseSucceed(holds, () => false)), {
+  Effect.repeat(Effect.andThen(Effect.sleep("20 millis"), Effect.orElseSucceed(holds, () => false)), {
     until: (is) => is
   })
 
@@ -26,7 +26,7 @@ const votersOf = ({ store }: Member) =>
   )
 
 describe.each(["raft", ...inSoak("multi-paxos")])("members of %s that join one by one", (algorithm) => {
-  it.scopedLive(
+  it.live(
     "need the address of one member, and remain a cluster after the first members have left and after a restart",
     () =>
       Effect.gen(function*() {
@@ -36,7 +36,7 @@ describe.each(["raft", ...inSoak("multi-paxos")])("members of %s that join one b
         )
         const addresses = new Map<string, string>()
         for (const id of "abcdef") addresses.set(id, `127.0.0.1:${yield* Effect.promise(freePort)}`)
-        const running = new Map<string, { readonly member: Member; readonly scope: Scope.CloseableScope }>()
+        const running = new Map<string, { readonly member: Member; readonly scope: Scope.Closeable }>()
         const start = (id: string, peers: string) =>
           Effect.gen(function*() {
             const config = yield* complete(
@@ -53,7 +53,7 @@ describe.each(["raft", ...inSoak("multi-paxos")])("members of %s that join one b
               {}
             )
             const scope = yield* Scope.make()
-            running.set(id, { member: yield* Scope.extend(make(config), scope), scope })
+            running.set(id, { member: yield* Scope.provide(make(config), scope), scope })
           })
         const stop = (id: string) =>
           Effect.suspend(() => {

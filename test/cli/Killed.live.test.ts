@@ -13,7 +13,7 @@ buildFirst()
 const folder = mkdtempSync(join(tmpdir(), "synod-killed-"))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-describe.sequential("three processes under SIGKILL", () => {
+describe("three processes under SIGKILL", () => {
   // `client/Survives` and `released/Upgrade` kill each member in every run
   if (isSoak) {
     it("lose no acknowledged write, and the history of the HTTP clients is linearizable", async () => {

@@ -1,7 +1,7 @@
 /** What a stranger gets from each listener with default settings, and who can read the files of a node. */
-import { FetchHttpClient } from "@effect/platform"
 import { describe, expect, it } from "@effect/vitest"
 import { Context, Effect, Layer, type Scope } from "effect"
+import { FetchHttpClient } from "effect/http"
 import * as fs from "node:fs"
 import * as Http from "node:http"
 import * as Net from "node:net"
@@ -33,7 +33,7 @@ const tokens = JSON.stringify([{ name: "operator", token: "t".repeat(24), grants
 const elsewhere = `127.1:${await Effect.runPromise(freePort)}`
 
 const statusOf = (port: number, method: string, path: string, headers = {}) =>
-  Effect.async<string, Error>((resume) => {
+  Effect.callback<string, Error>((resume) => {
     Http.request({ ...at(port), method, path, headers, agent: false }, (response) => {
       resume(Effect.succeed(`status ${response.resume().statusCode}`))
     }).on("error", (error) => resume(Effect.fail(error))).end()
@@ -46,7 +46,7 @@ const greet = (port: number) =>
     () => Tls.connect({ ...at(port), rejectUnauthorized: false }),
     () => Tls.connect({ ...at(port), pskCallback: () => ({ identity: "synod", psk: Buffer.alloc(32) }) })
   ], (open) =>
-    Effect.async<boolean>((resume) => {
+    Effect.callback<boolean>((resume) => {
       const socket = open().on("error", () => {}).on("close", () => resume(Effect.succeed(false)))
       const alert = 21
       socket.on("data", (bytes: Buffer) => {
@@ -120,7 +120,7 @@ const table: ReadonlyArray<readonly [string, Effect.Effect<string, unknown, Scop
 
 describe("a stranger gets nothing from", () => {
   for (const [name, attempt, expected] of table) {
-    it.scopedLive(name, () => quiet(Effect.map(attempt, (outcome) => expect(outcome).toMatch(expected))))
+    it.live(name, () => quiet(Effect.map(attempt, (outcome) => expect(outcome).toMatch(expected))))
   }
 
   it("any other listener: those of the demos and of benchmarks have a fixed address on loopback", () => {
@@ -139,7 +139,7 @@ describe("a stranger gets nothing from", () => {
 })
 
 describe("a token", () => {
-  it.scopedLive("is not sent as plain text beyond loopback", () =>
+  it.live("is not sent as plain text beyond loopback", () =>
     Effect.gen(function*() {
       const endpoints = ["http://member.invalid"]
       const client = (options: object) =>
@@ -163,7 +163,7 @@ describe("the files of a node", () => {
         .map((name) => (fs.statSync(join(folder, name)).mode & 0o777).toString(8))
     )
 
-  it.scopedLive("have its generated secrets, which no log shows and synod admin finds", () =>
+  it.live("have its generated secrets, which no log shows and synod admin finds", () =>
     Effect.gen(function*() {
       const state = yield* temporaryFolder
       vi.stubEnv("XDG_STATE_HOME", state)
@@ -181,7 +181,7 @@ describe("the files of a node", () => {
       expect(yield* quiet(refusalOf(clusterNode()))).toContain("other users have access")
     }))
 
-  it.scopedLive("are closed to other users, also those of an earlier release, and a shared folder stays open", () =>
+  it.live("are closed to other users, also those of an earlier release, and a shared folder stays open", () =>
     quiet(Effect.gen(function*() {
       const data = join(yield* temporaryFolder, "data")
       const run = Effect.scoped(Effect.flatMap(clusterNode({ data }), ({ store }) => store.put("a", "b")))
@@ -200,7 +200,7 @@ describe("the files of a node", () => {
     })))
 })
 
-it.scopedLive("a new cluster of PBFT needs a name and four members, which a store that exists does not", () =>
+it.live("a new cluster of PBFT needs a name and four members, which a store that exists does not", () =>
   quiet(Effect.gen(function*() {
     const keys = { algorithm: "pbft", pbftKeyFile: "missing.key", pbftPublicKeys: "missing" }
     const ports = yield* Effect.replicateEffect(freePort, 4)

@@ -1,10 +1,11 @@
 /** Law: a stale backup has every write in the journal of its member, and changes nothing at that member. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Option, Random } from "effect"
+import { Effect, Option } from "effect"
 import { cpSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { ignored, Reader } from "synod/cli/internal/admin/backupReader"
 import type { Entry } from "synod/protocols/key-value/Entries"
+import * as OldRandom from "../old/Random.js"
 import { inSoak } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { eventually, makeCluster } from "./cluster.js"
@@ -31,12 +32,12 @@ const kinds = [
 ]
 
 for (const [seed, [algorithm, store]] of kinds.entries()) {
-  it.scopedLive(`the survivor of a crash keeps all writes: ${algorithm}, ${store}`, () =>
+  it.live(`the survivor of a crash keeps all writes: ${algorithm}, ${store}`, () =>
     quiet(Effect.gen(function*() {
       const settings = { algorithm, store, snapshotEvery: 16, electionTimeoutMillis: 600, heartbeatMillis: 100 }
       const { folder, start } = yield* makeCluster("ab", { settings })
       const members = { a: yield* start("a"), b: yield* start("b") }
-      const random = Random.make(seed)
+      const random = OldRandom.make(seed)
       for (let i = 0; i < 25; i++) {
         const key = `k${yield* random.nextIntBetween(0, 8)}`
         const kind = yield* random.nextIntBetween(0, 4)
@@ -80,7 +81,7 @@ for (const [seed, [algorithm, store]] of kinds.entries()) {
     })))
 }
 
-it.scopedLive("a member without data refuses a stale backup", () =>
+it.live("a member without data refuses a stale backup", () =>
   quiet(Effect.gen(function*() {
     const { url } = yield* (yield* makeCluster("ab")).start("a")
     const response = yield* Effect.promise(() => fetch(`${url}/backup?level=stale`))

@@ -91,7 +91,7 @@ const contents = (directory: string): ReadonlyArray<readonly [string, string]> =
     .map((name) => [name, readFileSync(join(directory, name)).toString("base64")])
 
 // one after the other, because more processes than processors would only wait for each other
-describe.sequential("synod node", () => {
+describe("synod node", () => {
   it("keeps what it acknowledged through SIGKILL, drains on SIGTERM with status 0, and writes nothing on standard output", async () => {
     const args = await alone("kept")
     await withNode(args, "SIGKILL", async (url) => {

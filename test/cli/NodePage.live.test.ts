@@ -1,7 +1,7 @@
 /** The examples of docs/services/key-value-server.md, run by bash and curl. Each part starts with a new cluster. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -43,7 +43,7 @@ it("each route of the contract has an example for curl", () => {
   assert.deepEqual(routes.filter((route) => !shown.some((one) => route.test(one))), [])
 })
 
-it.scopedLive.each([["keys", 20], ["locks", 10]] as const)(
+it.live.each([["keys", 20], ["locks", 10]] as const)(
   "every example about %s does what the page says",
   ([name, least]) =>
     quiet(Effect.gen(function*() {
@@ -55,7 +55,7 @@ it.scopedLive.each([["keys", 20], ["locks", 10]] as const)(
       const ports = yield* Effect.promise(() => Promise.all([freePort(), freePort(), freePort()]))
       const peers = ports.map((port, i) => `${"abc"[i]}=127.0.0.1:${port}`).join(",")
       const written = blocksOf("keys").find(({ text }) => text.includes(`"grants"`))!.text
-      const tokens = Either.getOrThrow(Tokens.parse(written))
+      const tokens = Result.getOrThrow(Tokens.parse(written))
       const start = (id: string, i: number) =>
         Effect.gen(function*() {
           const given = { id, listen: `127.0.0.1:${ports[i]}`, peers, http: "127.0.0.1:0", data: join(folder, id) }

@@ -20,7 +20,7 @@ buildFirst()
 const bash = (script: string, log: string) =>
   Effect.flatMap(
     Effect.acquireRelease(
-      Effect.async<ReturnType<typeof spawn>>((resume) => {
+      Effect.callback<ReturnType<typeof spawn>>((resume) => {
         const output = createWriteStream(log).once("open", () => {
           resume(Effect.succeed(spawn("bash", ["-c", script], { detached: true, stdio: ["ignore", output, output] })))
         })
@@ -35,10 +35,10 @@ const bash = (script: string, log: string) =>
         })
     ),
     (child) =>
-      Effect.async<number | null>((resume) => void child.once("exit", (status) => resume(Effect.succeed(status))))
+      Effect.callback<number | null>((resume) => void child.once("exit", (status) => resume(Effect.succeed(status))))
   )
 
-it.scopedLive("the commands of the page create, operate and restore a cluster", () =>
+it.live("the commands of the page create, operate and restore a cluster", () =>
   Effect.gen(function*() {
     const folder = yield* temporaryFolder
     const ports = new Map<string, number>()

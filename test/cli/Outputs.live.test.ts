@@ -19,7 +19,7 @@ const refusal = (file: string) =>
 const read = (file: string): string => fs.readFileSync(file, "utf8")
 
 describe("files that commands write", () => {
-  it.scopedLive("an existing file keeps its mode and its owner", () =>
+  it.live("an existing file keeps its mode and its owner", () =>
     Effect.gen(function*() {
       const file = join(yield* scratch, "file")
       fs.writeFileSync(file, "old")
@@ -32,7 +32,7 @@ describe("files that commands write", () => {
       assert.deepStrictEqual([after.mode, after.uid, after.gid], [before.mode, before.uid, before.gid])
     }))
 
-  it.scopedLive("a new file has the default mode of the system", () =>
+  it.live("a new file has the default mode of the system", () =>
     Effect.gen(function*() {
       const folder = yield* scratch
       fs.writeFileSync(join(folder, "usual"), "")
@@ -40,7 +40,7 @@ describe("files that commands write", () => {
       assert.strictEqual(fs.statSync(join(folder, "file")).mode, fs.statSync(join(folder, "usual")).mode)
     }))
 
-  it.scopedLive("a symbolic link is kept, and its target is written, even if it does not exist", () =>
+  it.live("a symbolic link is kept, and its target is written, even if it does not exist", () =>
     Effect.gen(function*() {
       const folder = yield* scratch
       fs.mkdirSync(join(folder, "there"))
@@ -55,7 +55,7 @@ describe("files that commands write", () => {
       }
     }))
 
-  it.scopedLive("other hard links keep the old content", () =>
+  it.live("other hard links keep the old content", () =>
     Effect.gen(function*() {
       const folder = yield* scratch
       fs.writeFileSync(join(folder, "file"), "old")
@@ -64,7 +64,7 @@ describe("files that commands write", () => {
       assert.deepStrictEqual([read(join(folder, "file")), read(join(folder, "backup"))], ["new", "old"])
     }))
 
-  it.scopedLive("a pipe receives the content, and remains a pipe", () =>
+  it.live("a pipe receives the content, and remains a pipe", () =>
     Effect.gen(function*() {
       const pipe = join(yield* scratch, "pipe")
       assert.strictEqual(spawnSync("mkfifo", [pipe]).status, 0)
@@ -74,24 +74,24 @@ describe("files that commands write", () => {
       assert.isTrue(fs.lstatSync(pipe).isFIFO())
     }))
 
-  it.scopedLive("a failed run leaves the old file unchanged, and no other file", () =>
+  it.live("a failed run leaves the old file unchanged, and no other file", () =>
     Effect.gen(function*() {
       const folder = yield* scratch
       const file = join(folder, "file")
       fs.writeFileSync(file, "old")
       const half = (file: string) =>
-        Effect.zipRight(Effect.sync(() => fs.writeFileSync(file, "ne")), Effect.fail("full"))
+        Effect.andThen(Effect.sync(() => fs.writeFileSync(file, "ne")), Effect.fail("full"))
       assert.strictEqual(yield* Effect.flip(writeFile({ option: "--output", file }, half)), "full")
       assert.strictEqual(read(file), "old")
       assert.deepStrictEqual(fs.readdirSync(folder), ["file"])
     }))
 
-  it.scopedLive("a file that cannot be written is refused by name before the work starts", () =>
+  it.live("a file that cannot be written is refused by name before the work starts", () =>
     Effect.gen(function*() {
       const folder = yield* scratch
       const socket = join(folder, "socket")
       yield* Effect.acquireRelease(
-        Effect.async<ReturnType<typeof createServer>>((resume) => {
+        Effect.callback<ReturnType<typeof createServer>>((resume) => {
           const server = createServer()
           server.listen(socket, () => resume(Effect.succeed(server)))
         }),

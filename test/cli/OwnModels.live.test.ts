@@ -48,7 +48,7 @@ export const entry = ModelEntry.actionEntry({
 `
 )
 
-describe.sequential("synod check ./file.ts", () => {
+describe("synod check ./file.ts", () => {
   it("checks the named model, also on several threads", async () => {
     for (const workers of ["1", "2"]) {
       const { status, stderr, stdout } = await synod(["check", `${counters}#large`, "--workers", workers, "--json"])

@@ -1,5 +1,5 @@
 /** A command that Synod prints passes through a shell and the parser of `synod`, and still names the same thing. */
-import { Either } from "effect"
+import { Result } from "effect"
 import { execFileSync } from "node:child_process"
 import { actorsOf } from "synod/cli/Actors"
 import { causeLines } from "synod/cli/internal/actors/causes"
@@ -30,9 +30,9 @@ const parse = (line: string) => {
   const printed = execFileSync("bash", ["-c", `printf '%s\\0' ${line}`], { encoding: "utf8" })
   const [, name, ...words] = printed.split("\0").slice(0, -1)
   const command = name === "replay" ? replay : actorsOf(words)
-  const given = Either.getOrThrowWith(sorted(name, command.described, words), ({ line }) => new Error(line))
+  const given = Result.getOrThrowWith(sorted(name, command.described, words), ({ line }) => new Error(line))
   const options = Object.fromEntries(Array.from(given.options, ([option, [value]]) => [option, value]))
-  Either.getOrThrowWith(command.read({ ...given, words: [...given.words] }), ({ line }) => new Error(line))
+  Result.getOrThrowWith(command.read({ ...given, words: [...given.words] }), ({ line }) => new Error(line))
   return [...given.words, options]
 }
 

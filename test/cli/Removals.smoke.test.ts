@@ -37,7 +37,7 @@ const expectRanks = (stdout: string, links: Links) =>
   expect(stdout.trim().split("\n").map((line) => Number(line.split(" ")[1])))
     .toEqual(ranksOf(links).map((rank) => expect.closeTo(rank, 9)))
 
-describe.sequential("synod graph", () => {
+describe("synod graph", () => {
   const simple: Links = [[0, 1], [1, 2], [2, 0], [2, 3]]
   const all: Links = [...simple, [1, 1], [2, 3], [2, 3]]
 
@@ -72,7 +72,7 @@ describe.sequential("synod graph", () => {
   )
 })
 
-describe.sequential("synod sort", () => {
+describe("synod sort", () => {
   it.each([
     ["3\n\n1\n \n2\n\n", "1\n2\n3\n\n\n\n", ["--type", "int64", "--format", "text"]],
     ["n\n3\n\n1\n\n2\n\n", "n\n1\n2\n3\n\n\n\n", ["--column", "n"]],

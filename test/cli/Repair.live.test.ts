@@ -46,7 +46,7 @@ const filled = (names: string, store: keyof typeof stores, algorithm: "multi-pax
     return { ...cluster, members, startAll }
   })
 
-type Member = Effect.Effect.Success<ReturnType<typeof filled>>["members"][number]
+type Member = Effect.Success<ReturnType<typeof filled>>["members"][number]
 
 const check = ({ store }: Member) =>
   Effect.map(
@@ -55,7 +55,7 @@ const check = ({ store }: Member) =>
   )
 
 describe("law: a member with damaged files sets them aside, and gets the data of the others", () => {
-  it.scopedLive.each([["disk", "multi-paxos"] as const, ...inSoak(["memory", "raft"] as const)])(
+  it.live.each([["disk", "multi-paxos"] as const, ...inSoak(["memory", "raft"] as const)])(
     "a store in %s, with %s",
     ([store, algorithm]) =>
       quiet(Effect.gen(function*() {
@@ -76,7 +76,7 @@ describe("law: a member with damaged files sets them aside, and gets the data of
       }))
   )
 
-  it.scopedLive("all members, each with another damaged page", () =>
+  it.live("all members, each with another damaged page", () =>
     quiet(Effect.gen(function*() {
       const { folder, members, startAll } = yield* filled("abc", "memory")
       for (const member of members) yield* member.stop
@@ -84,7 +84,7 @@ describe("law: a member with damaged files sets them aside, and gets the data of
       yield* Effect.forEach(yield* startAll, check, { concurrency: "unbounded" })
     })))
 
-  it.scopedLive("two of three states on disk, when the good one is the oldest", () =>
+  it.live("two of three states on disk, when the good one is the oldest", () =>
     quiet(Effect.gen(function*() {
       const { folder, members, startAll } = yield* filled("abc", "disk")
       yield* members[2]!.stop
@@ -96,7 +96,7 @@ describe("law: a member with damaged files sets them aside, and gets the data of
 })
 
 describe("without a good copy", () => {
-  it.scopedLive("the members say what they wait for, and are not ready", () =>
+  it.live("the members say what they wait for, and are not ready", () =>
     quiet(Effect.gen(function*() {
       const { folder, members, startAll } = yield* filled("ab", "disk")
       for (const member of members) yield* member.stop
@@ -108,7 +108,7 @@ describe("without a good copy", () => {
       assert.strictEqual((yield* Effect.promise(() => fetch(`${a!.url}/health`))).status, 503)
     })))
 
-  it.scopedLive.each(["memory", ...inSoak("disk" as const)] as const)(
+  it.live.each(["memory", ...inSoak("disk" as const)] as const)(
     "the only member refuses to start, and keeps its files: %s",
     (store) =>
       quiet(Effect.gen(function*() {
@@ -122,7 +122,7 @@ describe("without a good copy", () => {
       }))
   )
 
-  it.scopedLive("a member with a damaged journal refuses to start, and names the way forward", () =>
+  it.live("a member with a damaged journal refuses to start, and names the way forward", () =>
     quiet(Effect.gen(function*() {
       const { folder, members, start } = yield* filled("abc", "memory")
       yield* members[0]!.stop

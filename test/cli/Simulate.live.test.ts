@@ -53,7 +53,7 @@ it("--duration and --calm take short units", async () => {
   assert.strictEqual(JSON.parse(stdout).virtualMillis, 9_000)
 })
 
-describe.sequential("a planted bug, from the seed to the test", () => {
+describe("a planted bug, from the seed to the test", () => {
   it("simulate names the property, writes a tape, and prints the command that replays it", async () => {
     const { report, status, stderr, tape, violation } = await failing()
     assert.strictEqual(status, 1)
@@ -140,7 +140,7 @@ describe.sequential("a planted bug, from the seed to the test", () => {
   })
 })
 
-describe.sequential("Byzantine nodes", () => {
+describe("Byzantine nodes", () => {
   it("violate the agreement of three nodes, and are refused for protocols that tolerate only crashes", async () => {
     const liars = ["simulate", "consistent-broadcast", "--nodes", "3", "--faults", "byzantine", "--seeds", "1..200"]
     const { status, stdout } = await call([...liars, "--tapes", folder, "--json"])
@@ -160,7 +160,7 @@ interface TapeFile {
   readonly streams: { readonly [path: string]: { readonly asked: ReadonlyArray<readonly [string, number, number]> } }
 }
 
-describe.sequential("an invalid tape", () => {
+describe("an invalid tape", () => {
   const replayed = async (edit: (tape: TapeFile) => unknown) => {
     const { tape } = await failing()
     const file = join(folder, "edited.json")
@@ -219,7 +219,7 @@ const interrupting = `
     timer.unref() // there are two listeners, and the process may end before the second timer fires
   })`
 
-describe.sequential("a long run that is interrupted", () => {
+describe("a long run that is interrupted", () => {
   it.each([...inSoak(["1"]), ["2"]])(
     "reports the seeds that were run, with %s workers, and exits with status 1",
     async (workers) => {

@@ -15,7 +15,7 @@ it.effect("a restore is refused before it writes if the clock is behind the back
     expect(message).toContain("clock of this machine is behind the backup")
   }))
 
-it.scopedLive("so is that of a key-value server, whose revisions follow the clock after an earlier restore", () =>
+it.live("so is that of a key-value server, whose revisions follow the clock after an earlier restore", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
     const revision = 1_000 * ((yield* Clock.currentTimeMillis) + 3_600_000 - Date.UTC(2025, 0, 1))
@@ -27,7 +27,7 @@ it.scopedLive("so is that of a key-value server, whose revisions follow the cloc
     expect(existsSync(`${folder}/data`)).toBe(false)
   }))
 
-it.scoped("a restored member starts with such a clock only after its revisions have jumped", () =>
+it.effect("a restored member starts with such a clock only after its revisions have jumped", () =>
   Effect.gen(function*() {
     const data = yield* temporary
     const backup = { sha256: "", revision: 5, members: ["a"] }

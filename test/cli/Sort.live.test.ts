@@ -36,7 +36,7 @@ const npy = (descr: string, shape: string, elements: Uint8Array): Buffer => {
 }
 const bytesOf = (numbers: Float64Array | BigInt64Array): Buffer => Buffer.from(numbers.buffer)
 
-describe.sequential("synod sort of a text", () => {
+describe("synod sort of a text", () => {
   it("sorts lines by their numbers, and does not change their text", async () => {
     const text = "10\n1e3\n-0\n+5\n5\nNaN\n0\n-7.25\n-inf\n.5\n"
     assert.strictEqual(`${await sorted(text, "--type", "float64")}`, "-inf\n-7.25\n-0\n0\n.5\n+5\n5\n10\n1e3\nNaN\n")
@@ -81,7 +81,7 @@ describe.sequential("synod sort of a text", () => {
   })
 })
 
-describe.sequential("synod sort of numpy's arrays", () => {
+describe("synod sort of numpy's arrays", () => {
   it("sorts the elements after the header", async () => {
     const array = (numbers: Float64Array) => npy("<f8", `(${numbers.length},)`, bytesOf(numbers))
     assert.deepStrictEqual(
@@ -108,7 +108,7 @@ describe.sequential("synod sort of numpy's arrays", () => {
   })
 })
 
-describe.sequential("synod sort of elements", () => {
+describe("synod sort of elements", () => {
   it("reads any file with --format raw, and recognises binary files without it", async () => {
     const letters = Buffer.from("12345678ABCDEFGH12345678")
     assert.deepStrictEqual(

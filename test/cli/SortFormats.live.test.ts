@@ -15,7 +15,7 @@ const sort = (content: string | Uint8Array, ...args: ReadonlyArray<string>) => {
   return call(["sort", "--input", file, "--output", file, "--network", "memory", ...args])
 }
 
-describe.sequential("synod sort", () => {
+describe("synod sort", () => {
   it("orders the rows of a CSV file stably, and keeps its header and the bytes of each row", async () => {
     for (const seed of seedsTo(6)) {
       let state = seed

@@ -28,7 +28,7 @@ const rows = Array.from({ length: 20_000 }, (_, at) => {
 })
 const textOf = (some: typeof rows): string => head + some.map(({ text }) => text).join("\r\n")
 
-describe.sequential("synod sort of a large table", () => {
+describe("synod sort of a large table", () => {
   it("parses it once, and reads many rows with each system call", async () => {
     const parsed = vi.spyOn(Parser.prototype, "_transform")
     const reads = vi.spyOn(fs, "readSync")

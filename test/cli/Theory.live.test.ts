@@ -7,7 +7,7 @@ import { call, refusal } from "./support.js"
 const folder = mkdtempSync(join(tmpdir(), "synod-cli-"))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-describe.sequential("synod theory", () => {
+describe("synod theory", () => {
   it("runs the witnesses of a number, prints their verdicts, and writes the first violation", async () => {
     const path = join(folder, "reads.txt")
     const { status, stdout } = await call(["theory", "1.2.1", "--json", "--trace", path])

@@ -1,8 +1,8 @@
 /** Small parts of the command line: the verdict of the demo, and safe text output. */
 import { assert, describe, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
 import * as Metric from "effect/Metric"
 import * as MetricBoundaries from "effect/MetricBoundaries"
+import * as FastCheck from "fast-check"
 import type { Seen } from "synod/cli/internal/demo/story"
 import { complaint } from "synod/cli/internal/demo/story"
 import { percentile } from "synod/cli/internal/demo/workload"
@@ -74,7 +74,7 @@ describe("text output", () => {
 
   it("gives each combination of tags its own series, also for histograms", () => {
     const bounds = MetricBoundaries.fromIterable([1, 2])
-    const waits = Metric.histogram("units_wait_seconds", bounds, "Waits.")
+    const waits = Metric.histogram("units_wait_seconds", { boundaries: bounds, description: "Waits." })
     const calls = Metric.counter("units_calls_total", { description: "Calls." })
     for (const [route, value] of [["a", 0.5], ["a", 1.5], ["b", 9]] as const) {
       Metric.tagged(waits, "route", route).unsafeUpdate(value, [])

@@ -16,7 +16,7 @@ const file = (name: string, content: string | Uint8Array): string => {
   return path
 }
 
-describe.sequential("synod: invalid usage gives one line and status 2", () => {
+describe("synod: invalid usage gives one line and status 2", () => {
   it.each([
     [["nosuch"], "nosuch|subcommand"],
     [["simulate"], "protocol"],
@@ -42,7 +42,7 @@ describe.sequential("synod: invalid usage gives one line and status 2", () => {
   })
 })
 
-describe.sequential("synod check-history", () => {
+describe("synod check-history", () => {
   const history = ["{\"type\":\"invoke\",\"process\":1,\"f\":\"put\",\"key\":\"k\",\"value\":\"v\"}"]
   const check = (path: string) => call(["check-history", path, "--format", "synod", "--model", "kv"])
 
@@ -85,7 +85,7 @@ describe.sequential("synod check-history", () => {
   })
 })
 
-describe.sequential("synod simulate --workers", () => {
+describe("synod simulate --workers", () => {
   it("gives the same hash and the same counts with several threads", async () => {
     const seeds = sized(3, 7)
     const run = async (workers: string) => {

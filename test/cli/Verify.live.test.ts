@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { call, refusal } from "./support.js"
 
-describe.sequential("synod verify", () => {
+describe("synod verify", () => {
   it("shows every cell, and ends with status 0 if each is as documented", async () => {
     const { status, stdout } = await call(["verify", "flood-set", "--json"])
     assert.strictEqual(status, 0)

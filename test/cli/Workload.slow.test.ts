@@ -20,7 +20,7 @@ const endpoint = (
 ): Execute => {
   let count = 0
   return (input) =>
-    Effect.yieldNow().pipe(
+    Effect.yieldNow.pipe(
       Effect.map(() => {
         count++
         const before = state.get(input.key) ?? null
@@ -31,7 +31,7 @@ const endpoint = (
         if (input._tag === "Cas" && before === input.from) set(input.to)
         return answer(input, ok(outputOf(input, before)), count)
       }),
-      Effect.zipLeft(Effect.yieldNow())
+      Effect.tap(Effect.yieldNow)
     )
 }
 

@@ -42,8 +42,8 @@ export const makeCluster = (names: string, { secrets = {}, settings = {} }: Opti
         const scope = yield* Scope.make()
         const stop = Scope.close(scope, Exit.void)
         yield* Effect.addFinalizer(() => stop)
-        const member = yield* Effect.onError(Scope.extend(make(config), scope), () => stop)
-        const { address } = yield* Scope.extend(
+        const member = yield* Effect.onError(Scope.provide(make(config), scope), () => stop)
+        const { address } = yield* Scope.provide(
           Server.make({
             ...config,
             listen: config.http,
@@ -63,6 +63,6 @@ export const makeCluster = (names: string, { secrets = {}, settings = {} }: Opti
 
 /** Repeats the question until the answer is yes, or until the time limit of the test. */
 export const eventually = <E, R>(holds: Effect.Effect<boolean, E, R>) =>
-  Effect.repeat(Effect.zipRight(Effect.sleep("20 millis"), Effect.orElseSucceed(holds, () => false)), {
+  Effect.repeat(Effect.andThen(Effect.sleep("20 millis"), Effect.orElseSucceed(holds, () => false)), {
     until: (is) => is
   })

@@ -4,8 +4,8 @@ import { spawn } from "node:child_process"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { repository } from "../edition/repository.js"
 import { childFlags } from "../flags.js"
+import { repository } from "../repository.js"
 
 /** The compiled command of the edition that runs. SYNOD_MAIN names another build. */
 export const built = process.env["SYNOD_MAIN"] ?? fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url))

@@ -74,8 +74,8 @@ for (const [algorithm, keys] of [["raft", KeyValue.layer], ["multi-paxos", DiskK
       const revision = Effect.flatMap(KeyValue.KeyValue, ({ replica }) => replica.read((_, at) => at))
       const counters = Effect.all([
         Effect.timeout(token, 1_000),
-        Effect.zipRight(count(), term),
-        Effect.zipRight(KeyValue.put("k", ""), revision)
+        Effect.andThen(count(), term),
+        Effect.andThen(KeyValue.put("k", ""), revision)
       ])
       yield* a.restart()
       let before = yield* soon(a.run(counters))
@@ -104,10 +104,10 @@ it.sim(
       ClusterNode.ClusterNode,
       ({ backups }) => backups.include({ name: "slow", decidesTransactions: false, capture })
     )
-    yield* Effect.fork(Effect.ignore(a.run(Effect.scoped(Effect.zipRight(hanging, backup())))))
+    yield* Effect.forkChild(Effect.ignore(a.run(Effect.scoped(Effect.andThen(hanging, backup())))))
     yield* Effect.repeat(Effect.sleep(10), { until: () => captures === 2 })
     yield* Effect.sleep(100)
-    const writes = yield* Effect.forEach([1, 10, 100], (by) => Effect.delay(Effect.fork(b.run(count(by))), 10))
+    const writes = yield* Effect.forEach([1, 10, 100], (by) => Effect.delay(Effect.forkChild(b.run(count(by))), 10))
     expect(yield* Effect.delay(b.run(total), 500)).toBe(0)
     yield* a.kill
     expect(yield* Effect.forEach(writes, Fiber.join)).toEqual([1, 11, 111])
@@ -127,7 +127,7 @@ for (const [moment, booked] of [["prepared", 0], ["committing", 1]]) {
   )
 }
 
-class Stock extends Context.Tag("Stock")() {}
+class Stock extends Context.Service()("Stock") {}
 
 const outside = {
   id: "billing",
@@ -136,7 +136,7 @@ const outside = {
   abort: () => Effect.void,
   recover: Stream.empty
 }
-const withLocalStore = Layer.unwrapScoped(
+const withLocalStore = Layer.unwrap(
   Effect.map(
     TransactionalStore.make({ name: "stock" }),
     (store) =>
@@ -155,7 +155,7 @@ it.sim(
       return new Set((yield* stock.getAll(operations.map(({ key }) => key))).map(Option.getOrNull))
     })
     const [a] = yield* started(withLocalStore)
-    const node = yield* restored(yield* a.run(Effect.zipRight(supply, backup())), withLocalStore)
+    const node = yield* restored(yield* a.run(Effect.andThen(supply, backup())), withLocalStore)
     expect(yield* node.run(supply)).toEqual(new Set(["2"]))
   })
 )
@@ -190,7 +190,7 @@ it.sim(
     }) {}
     const next = Effect.flatMap(Later, (replica) => replica.propose(1))
     const [a] = yield* started(Total.layer)
-    const second = yield* restored(yield* a.run(Effect.zipRight(count(7), backup())), Later.layer)
+    const second = yield* restored(yield* a.run(Effect.andThen(count(7), backup())), Later.layer)
     expect(yield* second.run(next)).toBe(8)
     const pieces = yield* second.run(backup())
     expect(manifestOf(pieces).services).toMatchObject([{ version: 2 }])
@@ -213,8 +213,8 @@ it.sim(
     }) {}
     const next = Effect.flatMap(Later, (replica) => replica.propose(1))
     const [a] = yield* started(Total.layer)
-    yield* Effect.zipRight(a.run(count(7)), a.restart({ layer: on(Later.layer) }))
-    const pieces = yield* a.run(Effect.zipRight(next, backup()))
+    yield* Effect.andThen(a.run(count(7)), a.restart({ layer: on(Later.layer) }))
+    const pieces = yield* a.run(Effect.andThen(next, backup()))
     const node = yield* restored(pieces, Later.layer, "raft", { maxFrameBytes: 2_048 })
     expect(yield* node.run(next)).toBe(9)
   })
@@ -247,13 +247,13 @@ it.sim(
   sim(),
   Effect.gen(function*() {
     const [a] = yield* started(Total.layer)
-    let [pieces, before] = [yield* a.run(Effect.zipRight(count(), backup())), 0]
+    let [pieces, before] = [yield* a.run(Effect.andThen(count(), backup())), 0]
     for (const round of [2, 3]) {
       const [cluster, settings] = [yield* Nodes.make(), { algorithm: "multi-paxos", cluster: `round ${round}` }]
       const layer = on(Total.layer, { ...settings, peers: ["x", "y"], join: true })
       const x = yield* cluster.start("x", Layer.empty)
-      yield* Effect.zipRight(x.run(restore(pieces, settings)), x.restart({ layer }))
-      expect(yield* x.run(Effect.zipRight(total, term))).toBeGreaterThan(before)
+      yield* Effect.andThen(x.run(restore(pieces, settings)), x.restart({ layer }))
+      expect(yield* x.run(Effect.andThen(total, term))).toBeGreaterThan(before)
       const y = yield* cluster.start("y", layer)
       yield* Effect.all([soon(x.run(addMember("y"))), Effect.sleep(5_000), x.restart(), soon(y.run(total))])
       expect(yield* y.run(count())).toBe(round)
@@ -275,11 +275,11 @@ it.sim(
         yield* Effect.forever(Effect.delay(store.leases.keepAlive(lease), 1_000))
       })
     yield* soon(nodes[0].run(KeyValue.put("k", "")))
-    for (const node of nodes) yield* Effect.fork(Effect.ignore(node.run(keepKey(node.name))))
+    for (const node of nodes) yield* Effect.forkChild(Effect.ignore(node.run(keepKey(node.name))))
     const { leader } = yield* nodes[0].run(Effect.flatMap(KeyValue.KeyValue, ({ replica }) => replica.status))
     const slow = { name: "slow", decidesTransactions: false, capture: () => Effect.as(Effect.sleep(7_000), undefined) }
     const included = Effect.flatMap(ClusterNode.ClusterNode, ({ backups }) => backups.include(slow))
-    yield* nodes[peers.indexOf(leader)].run(Effect.scoped(Effect.zipRight(included, backup())))
+    yield* nodes[peers.indexOf(leader)].run(Effect.scoped(Effect.andThen(included, backup())))
     for (const key of peers) expect(yield* Effect.delay(nodes[0].run(KeyValue.get(key)), 500)).toEqual(Option.some(""))
   })
 )

@@ -18,7 +18,7 @@ for (const journal of ["Total", "synod-past-data"]) {
     Effect.gen(function*() {
       const [said, cluster] = [new Set<string>(), yield* Nodes.make()]
       const a = yield* cluster.start("a", on(Total.layer))
-      yield* a.run(Effect.zipRight(count(7), Effect.sleep("2 seconds")))
+      yield* a.run(Effect.andThen(count(7), Effect.sleep("2 seconds")))
       yield* a.stop
       const grown = on(Total.layer, { peers: ["a", "b", "c"], join: true })
       const [b] = yield* Effect.forEach(["b", "c"], (name) => cluster.start(name, overheard(grown, said)))
@@ -65,7 +65,7 @@ describe("a service that can compute its data again", () => {
     Effect.gen(function*() {
       const datasets = Datasets.memory()
       const bytes = new Uint8Array(Float64Array.from(upTo(300).toReversed()).buffer)
-      yield* Effect.zipRight(datasets.allocate("in", bytes.length), datasets.write("in", 0, bytes))
+      yield* Effect.andThen(datasets.allocate("in", bytes.length), datasets.write("in", 0, bytes))
       const workers = Effect.map(
         DistributedSort.run({ kind: "float64", input: "in", output: "out" }),
         ({ counts }) => counts.length
@@ -80,10 +80,10 @@ describe("a service that can compute its data again", () => {
       expect(yield* a.run(Effect.zip(search(), workers))).toEqual([upTo(200), 3])
 
       let rounds = 0
-      const searching = yield* Effect.fork(a.run(search(() => rounds++)))
+      const searching = yield* Effect.forkChild(a.run(search(() => rounds++)))
       yield* soon(Effect.sync(() => rounds > 4))
       yield* c.kill
-      const sorting = yield* Effect.fork(
+      const sorting = yield* Effect.forkChild(
         b.run(Stream.runCollect(DistributedSort.stream("float64", Stream.make(bytes))))
       )
       yield* cluster.remove(c)
@@ -102,7 +102,7 @@ describe("a service that can compute its data again", () => {
       const { nodes: { a, b } } = yield* TestCluster.make(on(graphOf(grid(2, 60))), { nodes: ["a", "b"] })
       const before = yield* a.run(search())
       let rounds = 0
-      yield* Effect.fork(Effect.ignore(a.run(search(() => rounds++))))
+      yield* Effect.forkChild(Effect.ignore(a.run(search(() => rounds++))))
       yield* TestCluster.eventually(Effect.sync(() => rounds > 6), { within: "1 minute", interval: 1 })
       const turned = on(graphOf(grid(60, 2))) // it has as many vertices and edges
       yield* a.restart({ layer: turned })

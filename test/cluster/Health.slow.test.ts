@@ -41,9 +41,9 @@ describe("a pause of five seconds", () => {
         yield* soon(a!.run(isReady))
         let isHeld = false
         const work = DistributedLock.withLock("x")(() => (isHeld = true, Effect.sleep("8 seconds")))
-        const holder = yield* Effect.fork(Effect.isFailure(a!.run(work)))
+        const holder = yield* Effect.forkChild(Effect.isFailure(a!.run(work)))
         yield* soon(Effect.sync(() => isHeld))
-        yield* Effect.zipRight(a!.pause, Effect.sleep("5 seconds"))
+        yield* Effect.andThen(a!.pause, Effect.sleep("5 seconds"))
         const isSuspected = (yield* b!.run(FailureDetector.suspected)).size > 0
         yield* a!.resume
         expect([isSuspected, yield* Fiber.join(holder)]).toEqual([isLost, isLost])
@@ -54,7 +54,7 @@ describe("a pause of five seconds", () => {
 
 /** `Total` with an `apply` that takes a value from its own process. */
 const impure = (own: number, version = 1) =>
-  on(Layer.scoped(
+  on(Layer.effect(
     Total,
     Effect.flatMap(
       ReplicatedStateMachine.Consensus,
@@ -141,6 +141,6 @@ it.sim(
     const write = (length: number) => Effect.flatMap(Text, (text) => text.propose("x".repeat(length)))
     yield* a.run(write(8_500))
     yield* soon(a.run(reports({ isLive: true, isReady: true }, /85 % of the limit of 10000/)))
-    yield* soon(a.run(Effect.zipRight(write(100), isReady)))
+    yield* soon(a.run(Effect.andThen(write(100), isReady)))
   })
 )

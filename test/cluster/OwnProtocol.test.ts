@@ -3,7 +3,7 @@ import { ClusterNode, Codec, NodeId } from "synod"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
 
-const Votes = Context.GenericTag("Votes")
+const Votes = Context.Service("Votes")
 const names = ["a", "b", "c"]
 
 /** A request tells all nodes who was asked. Each stores that, and answers a later request with it. */

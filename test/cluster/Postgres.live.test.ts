@@ -44,7 +44,7 @@ describe.skipIf(binaries() === undefined)("a node on PostgreSQL", () => {
       [TwoPhaseCommit.layer({ participants: [] }), /two-phase commit needs a lasting disk and a fixed list of members/],
       [MutualExclusion.layerLamport(), /mutual exclusion "lock" needs a lasting disk/],
       [DistributedSort.layer({ datasets: Datasets.memory() }), /sort needs a fixed list of members/],
-      [Layer.scopedDiscard(TransactionalStore.make({ name: "stock" })), /needs a lasting disk, but/],
+      [Layer.effectDiscard(TransactionalStore.make({ name: "stock" })), /needs a lasting disk, but/],
       [MutualExclusion.layerLamport({ node: "d", nodes: ["d"] }), /PostgreSQL has no lasting disk/]
     ] as const
     for (const [layer, reason] of refused) {

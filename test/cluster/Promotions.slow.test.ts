@@ -10,7 +10,7 @@ const serverOn = (number) => ({ own: { store: "bank", number, started: ++starts 
 
 /** Starts a and b on the first timeline. `uses` says which server a node reaches, and an append returns its timeline. */
 const story = (name, body) =>
-  it.scoped(name, () =>
+  it.effect(name, () =>
     going(quiet(Effect.gen(function*() {
       const network = Context.get(yield* Layer.build(Network.layerMemory({ serialise: true })), Network.Network)
       const uses = {}
@@ -26,12 +26,12 @@ const story = (name, body) =>
             reset: "RESET"
           })
           const members = () => [id("a"), id("b")]
-          yield* Scope.extend(guard.start({ network, lostAfter: 2_500, members, refresh: Effect.succeed([]) }), scope)
+          yield* Scope.provide(guard.start({ network, lostAfter: 2_500, members, refresh: Effect.succeed([]) }), scope)
           const bare = { append: (millis) => Effect.as(Effect.sleep(millis), uses[node].own.number) }
           const log = yield* guard.guarding({ engine: "PostgreSQL", open: () => Effect.succeed(bare) })
             .open(JSON.stringify(["synod", "sum", "commands"]))
           const append = (millis = 1) =>
-            Effect.catchAll(log.append(millis), ({ _tag, detail }) => Effect.succeed(`${_tag}: ${detail}`))
+            Effect.catch(log.append(millis), ({ _tag, detail }) => Effect.succeed(`${_tag}: ${detail}`))
           return { append, stop: Scope.close(scope, Exit.void) }
         })
       const former = serverOn(1)
@@ -42,7 +42,7 @@ const story = (name, body) =>
 const later = (...nodes) => Effect.delay(Effect.forEach(nodes, (node) => node.append()), 7_000)
 
 story("a failover stops the former primary, also after a restart", function*({ a, b, former, start, uses }) {
-  const slow = yield* Effect.fork(a.append(3_000))
+  const slow = yield* Effect.forkChild(a.append(3_000))
   yield* Effect.sleep(10)
   uses.b = serverOn(2)
   expect(yield* Fiber.join(slow)).toMatch(/^LogOutcomeUnknown/)
@@ -70,8 +70,8 @@ for (const timeline of [1, 2]) {
 
 story("a running node that is led to a copy appends nothing there", function*({ a, b, former, start, uses }) {
   // b looks at other times than a
-  yield* Effect.zipRight(b.stop, Effect.sleep(250))
-  const late = yield* Effect.zipLeft(start("b", former), Effect.sleep(4_010))
+  yield* Effect.andThen(b.stop, Effect.sleep(250))
+  const late = yield* Effect.tap(start("b", former), Effect.sleep(4_010))
   const { own } = serverOn(1)
   let hasLooked = false
   uses.b = {
@@ -93,8 +93,8 @@ for (const [event, timeline] of [["restart", 1], ["failover", 2]]) {
   story(`after a ${event}, nodes append as soon as one of them has looked`, function*({ a, b, former, start, uses }) {
     const next = { ...serverOn(timeline), notes: new Map(former.notes) }
     // b looks at other times than a
-    yield* Effect.zipRight(b.stop, Effect.sleep(250))
-    const late = yield* Effect.zipLeft(start("b", former), Effect.sleep(1_010))
+    yield* Effect.andThen(b.stop, Effect.sleep(250))
+    const late = yield* Effect.tap(start("b", former), Effect.sleep(1_010))
     const movedAt = yield* Clock.currentTimeMillis
     uses.a = uses.b = next
     while (next.notes.size === former.notes.size) yield* Effect.sleep(10)

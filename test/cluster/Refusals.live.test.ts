@@ -1,5 +1,5 @@
 /** A node that does not start says which service refuses, where its data are, and what to do. */
-import { Effect, Layer, Schema } from "effect"
+import { Effect, type Layer, Schema } from "effect"
 import { ActorNode, ClusterNode, ReplicatedStateMachine, Storage } from "synod/cluster"
 import { DurableActors } from "synod/durable"
 import { describe, expect, it } from "vitest"

@@ -194,7 +194,7 @@ describe("a stand-alone ActorNode", () => {
     sim(),
     Effect.gen(function*() {
       const five = [..."abcde"]
-      const byHand = Layer.scopedDiscard(
+      const byHand = Layer.effectDiscard(
         Effect.flatMap(
           SimulatedNode,
           ({ name, storage }) => storage.open({ node: NodeId.make(name), cluster: "own", journal: "own" })

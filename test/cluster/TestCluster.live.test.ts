@@ -24,7 +24,7 @@ describe("a test cluster", () => {
       })
       const { a, b, c } = cluster.nodes
       expect(yield* soon(a.run(add("ann", "1")))).toBe(1)
-      const waiting = yield* Effect.fork(Effect.flip(a.run(Effect.never)))
+      const waiting = yield* Effect.forkChild(Effect.flip(a.run(Effect.never)))
       yield* a.kill
       expect(yield* Fiber.join(waiting)).toMatchObject({ _tag: "NodeDown", reason: "killed" })
       expect(yield* a.status).toBe("killed")
@@ -74,7 +74,7 @@ describe("a test cluster", () => {
   everywhere(
     "loses a write that a killed node's finalizer makes, and a blank disk",
     Effect.gen(function*() {
-      const farewell = Layer.scopedDiscard(Effect.addFinalizer(() => Effect.ignore(count(100))))
+      const farewell = Layer.effectDiscard(Effect.addFinalizer(() => Effect.ignore(count(100))))
       const { nodes: { a } } = yield* TestCluster.make(on(Layer.provideMerge(farewell, Total.layer), quick), {
         nodes: ["a"]
       })
@@ -93,7 +93,7 @@ describe("a test cluster", () => {
   everywhere(
     "builds each layer once for each node, also inside a program that has built it",
     Effect.gen(function*() {
-      class Serial extends Context.Tag("Serial")<Serial, number>() {}
+      class Serial extends Context.Service<Serial, number>()("Serial") {}
       let built = 0
       const serial = Layer.sync(Serial, () => ++built)
       const inside = Effect.flatMap(

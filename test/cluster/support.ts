@@ -43,7 +43,7 @@ const Greeter = Actor.make("Greeter", { messages: [Greet], initial: () => Cluste
 })
 const greeters = Receptionist.key("greeters", Greeter)
 
-export const greeter = Layer.scopedDiscard(
+export const greeter = Layer.effectDiscard(
   Effect.flatMap(ActorSystem.spawn(Greeter), (ref) => Receptionist.register(greeters, ref))
 )
 
@@ -53,10 +53,10 @@ export const greetings = Effect.flatMap(
   (refs) => Effect.map(Effect.forEach(refs, ActorRef.ask(new Greet())), (names) => names.toSorted().join())
 )
 
-class Ledger extends Context.Tag("Ledger")<Ledger, TransactionalStore.TransactionalStore>() {}
+class Ledger extends Context.Service<Ledger, TransactionalStore.TransactionalStore>()("Ledger") {}
 
 const commit = (layer: typeof TwoPhaseCommit.layer) =>
-  Layer.unwrapScoped(Effect.map(TransactionalStore.make({ name: "ledger" }), (store) =>
+  Layer.unwrap(Effect.map(TransactionalStore.make({ name: "ledger" }), (store) =>
     Layer.merge(
       Layer.succeed(Ledger, store),
       // on a busy machine a vote may take longer than the default allows

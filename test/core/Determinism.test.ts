@@ -1,6 +1,6 @@
 /** The parts of `core` that make runs repeatable: random numbers, choices, encodings and the gate. */
 import { assert, describe, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Canonical from "synod/core/Canonical"
 import * as Choice from "synod/core/Choice"
 import { Gate } from "synod/core/Gate"

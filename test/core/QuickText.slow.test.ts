@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { encode, encodeAs } from "synod/core/Canonical"
 import { PersistentMap } from "synod/core/PersistentMap"
 import { scaled } from "../scale.js"

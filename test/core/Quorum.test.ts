@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as NodeId from "synod/core/NodeId"
 import * as Quorum from "synod/core/Quorum"
 import { scaled } from "../scale.js"

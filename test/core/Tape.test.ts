@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Choice from "synod/core/Choice"
 import { Exhaustive } from "synod/core/Exhaustive"
 import * as Tape from "synod/core/Tape"

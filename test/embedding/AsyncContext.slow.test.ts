@@ -1,7 +1,7 @@
 /** The simulator calls timers and promises in its own async context, so these tests need the real event loop. */
-import { HttpClient, HttpClientResponse } from "@effect/platform"
 import { describe, expect, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer, Schema, Stream } from "effect"
+import { HttpClient, HttpClientResponse } from "effect/http"
 import {
   Actor,
   ActorRef,
@@ -16,7 +16,7 @@ import {
   TwoPhaseCommit
 } from "synod"
 import { Client } from "synod/client"
-import * as Callers from "synod/edition/Callers"
+import * as Callers from "synod/fibers/Callers"
 import {
   ask,
   Chain,
@@ -49,7 +49,7 @@ const onDurable = (wait) =>
   provide(hosting([Counter]), (user) => Effect.flatMap(DurableActor.ref(Counter, user), (ref) => wait(ref)))
 const onKeys = (wait) => provide(onRaft(KeyValue.layer), wait)
 const onLocks = (wait) => provide(onRaft(DistributedLock.layer()), wait)
-const twice = (effect) => Effect.zipRight(effect, effect)
+const twice = (effect) => Effect.andThen(effect, effect)
 
 const onCommit = (count: number) =>
   Effect.gen(function*() {
@@ -76,7 +76,7 @@ const member = HttpClient.make((request) => {
 const released = (wait) =>
   Effect.map(Deferred.make(), (gate) => {
     let waiting = 0
-    const release = Effect.zipRight(until(() => waiting === users.length - 1), Deferred.succeed(gate, undefined))
+    const release = Effect.andThen(until(() => waiting === users.length - 1), Deferred.succeed(gate, undefined))
     return (user) => user === users.at(-1) ? release : wait(Effect.suspend(() => (waiting++, Deferred.await(gate))))
   })
 
@@ -98,15 +98,15 @@ const waits = {
   "the start of a host": () => provide(hosting([Counter]), () => DurableActors.ready),
   "an event of a durable actor": () =>
     onDurable((ref) =>
-      Effect.zipRight(DurableActor.execute(ref, new Step()), Stream.runHead(DurableActor.events(ref, { after: 0 })))
+      Effect.andThen(DurableActor.execute(ref, new Step()), Stream.runHead(DurableActor.events(ref, { after: 0 })))
     ),
   "a proposal": () => onKeys((user) => KeyValue.put(user, "1")),
   "a read": () => onKeys((user) => KeyValue.get(user)),
   "a change of a key": () =>
     onKeys((user) =>
       Effect.gen(function*() {
-        const change = yield* Effect.fork(Stream.runHead(KeyValue.watch({ prefix: user, from: 1 })))
-        yield* Effect.zipRight(KeyValue.put(user, "1"), Fiber.join(change))
+        const change = yield* Effect.forkChild(Stream.runHead(KeyValue.watch({ prefix: user, from: 1 })))
+        yield* Effect.andThen(KeyValue.put(user, "1"), Fiber.join(change))
       })
     ),
   "a lock": (look) => onLocks(() => DistributedLock.withLock("one")(() => look)),
@@ -162,7 +162,7 @@ describe("no async context of a request reaches", () => {
       yield* local(Effect.gen(function*() {
         const ref = yield* as(storage, "ann", ActorSystem.spawn(behavior))
         yield* until(() => "timer" in seen)
-        yield* as(storage, "bob", Effect.zipRight(ActorRef.tell(ref, new Plain()), ActorRef.tell(ref, new Wait())))
+        yield* as(storage, "bob", Effect.andThen(ActorRef.tell(ref, new Plain()), ActorRef.tell(ref, new Wait())))
         yield* until(() => "before a wait" in seen)
         yield* as(storage, "cy", Deferred.succeed(gate, undefined))
         yield* until(() => "after a wait" in seen)

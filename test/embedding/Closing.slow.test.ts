@@ -37,6 +37,7 @@ import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
+import * as OldStream from "../old/Stream.js"
 import { inSoak } from "../scale.js"
 import { id, quiet } from "../services/support.js"
 import { going, settle } from "../virtualTime.js"
@@ -82,7 +83,7 @@ const keyOf = (node: string) => Receptionist.key(node, Plain)
 const next = (node: string) => nodes[(nodes.indexOf(node) + 1) % nodes.length]!
 const remote = (node: string) =>
   Effect.map(
-    Stream.runHead(Stream.mapConcat(Receptionist.changes(keyOf(next(node))), (refs) => refs)),
+    Stream.runHead(OldStream.mapConcat(Receptionist.changes(keyOf(next(node))), (refs) => refs)),
     Option.getOrThrow
   )
 
@@ -138,7 +139,7 @@ const services: Record<string, Service> = {
   "remote actors": service(
     ({ node }) =>
       Layer.provideMerge(
-        Layer.scopedDiscard(Effect.flatMap(ActorSystem.spawn(Plain), (ref) => Receptionist.register(keyOf(node), ref))),
+        Layer.effectDiscard(Effect.flatMap(ActorSystem.spawn(Plain), (ref) => Receptionist.register(keyOf(node), ref))),
         ActorSystem.layer({ node, nodes })
       ),
     (node) => Effect.flatMap(remote(node), (ref) => ActorRef.ask(ref, new Add())),
@@ -235,7 +236,7 @@ describe.concurrent.each(endings.map((one) => [one.name, one] as const))(
   "three nodes close %s while the TestClock stands still",
   (_, ending) => {
     for (const [name, start] of Object.entries(services)) {
-      it.scoped(name, () =>
+      it.effect(name, () =>
         quiet(Effect.gen(function*() {
           const ground = yield* Layer.build(
             Layer.merge(Layer.provide(FaultInjection.layer(), Network.layerMemory()), Storage.layerMemory)
@@ -243,7 +244,7 @@ describe.concurrent.each(endings.map((one) => [one.name, one] as const))(
           const engine = MemoryLog.make()
           const scopes = yield* Effect.forEach(nodes, () => Scope.make())
           const onEach = <A, B>(all: ReadonlyArray<A>, run: (one: A) => Effect.Effect<B, unknown, Ground>) =>
-            Effect.forEach(all, (one, i) => Scope.extend(Effect.provide(run(one), ground), scopes[i]!), {
+            Effect.forEach(all, (one, i) => Scope.provide(Effect.provide(run(one), ground), scopes[i]!), {
               concurrency: 3
             })
           const uses = yield* going(onEach(nodes, (node) => start({ node, nodes, engine })), 50)
@@ -255,7 +256,7 @@ describe.concurrent.each(endings.map((one) => [one.name, one] as const))(
           }
           yield* onEach(calls, (call) => Effect.forkScoped(Effect.ignore(call)))
           yield* settle
-          const closing = yield* Effect.forkDaemon(Effect.forEach(scopes, (one) => Scope.close(one, Exit.void), ending))
+          const closing = yield* Effect.forkDetach(Effect.forEach(scopes, (one) => Scope.close(one, Exit.void), ending))
           assert.isTrue(yield* Effect.isSuccess(Fiber.join(closing))) // a Scope that stays open ends in the timeout of the test
         })))
     }

@@ -70,7 +70,7 @@ describe("a partition loses the delayed messages of its links, even if it heals 
     partition: (control) => control.partition(Grudge.oneWay([b], [a]))
   }
   for (const [name, cut] of Object.entries(cuts)) {
-    it.scoped(name, () =>
+    it.effect(name, () =>
       Effect.gen(function*() {
         const slow = FaultInjection.layer({ faults: { delay: { _tag: "Constant", millis: 3_000 } } })
         const { arrived, control, send } = yield* wired(slow)
@@ -80,7 +80,7 @@ describe("a partition loses the delayed messages of its links, even if it heals 
         send(b, "not behind the lost one")
         yield* settle
         assert.deepStrictEqual(arrived, ["not behind the lost one"])
-        yield* Effect.zipRight(adjust(3_000), settle)
+        yield* Effect.andThen(adjust(3_000), settle)
         assert.deepStrictEqual(arrived, ["not behind the lost one", "on another link"])
         assert.include(yield* control.stats, { cut: 1, passed: 2 })
       }))
@@ -105,7 +105,7 @@ describe("an invalid or unknown setting of faults is refused with its remedy", (
     [{ delay: { _tag: "Constant", millis: "1 second" } }, "must be a finite number of milliseconds"],
     [{ delay: { _tag: "Uniform", min: 20, max: 1 } }, "has min 20, max 1, and must have min <= max"]
   ]
-  it.scoped("by FaultInjection, which keeps its faults", () =>
+  it.effect("by FaultInjection, which keeps its faults", () =>
     Effect.gen(function*() {
       const { arrived, control, send } = yield* wired(FaultInjection.layer())
       for (const [faults, remedy] of links as ReadonlyArray<readonly [FaultInjection.LinkFaults, string]>) {

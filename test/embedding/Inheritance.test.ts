@@ -1,12 +1,12 @@
 /** What actors take from the fiber that spawns them or builds their layer, and what stays with that fiber. */
-import * as SqlClient from "@effect/sql/SqlClient"
 import { describe, expect, it } from "@effect/vitest"
-import { Context, Deferred, Effect, Exit, Layer, Logger, LogLevel, Option, Scope, Stream } from "effect"
+import { Context, Deferred, Effect, Exit, Layer, Logger, Option, References, Scope, Stream } from "effect"
+import * as SqlClient from "effect/sql/SqlClient"
 import { Actor, ActorSystem, DistributedLock, Supervision, TwoPhaseCommit } from "synod"
 import { it as simulated } from "../simulated.js"
 import { ask, Chain, durable, hosting, inMemory, places, plain, Poke, run, Step, until } from "./actors.js"
 
-const Setting = Context.GenericTag<string>("test/Setting")
+const Setting = Context.Service<string>("test/Setting")
 
 /** Effect 4 has a tag for each client. */
 const connection = "key" in SqlClient.TransactionConnection
@@ -14,7 +14,7 @@ const connection = "key" in SqlClient.TransactionConnection
   : SqlClient.TransactionConnection(0)
 
 /** Effect 4 has other names for these. */
-const [logfmt, debug] = [Logger.logfmtLogger ?? Reflect.get(Logger, "formatLogFmt"), LogLevel.Debug ?? "Debug"]
+const [logfmt, debug] = [Logger.logfmtLogger ?? Reflect.get(Logger, "formatLogFmt"), "Debug" ?? "Debug"]
 
 const nothing = () => Effect.void
 const inTransaction = SqlClient.makeWithTransaction({
@@ -65,8 +65,8 @@ const inRequest = (body) =>
       Effect.withLogSpan("handling"),
       Effect.annotateLogs({ shop: "north" }),
       Effect.provideService(Setting, "on"),
-      Logger.withMinimumLogLevel(debug),
-      Effect.provide(Logger.replace(Logger.defaultLogger, logger)),
+      Effect.provideService(References.MinimumLogLevel, debug),
+      Effect.provide(Logger.layer([logger])),
       Effect.scoped,
       Effect.provide(Layer.merge(ActorSystem.layerLocal(), DistributedLock.layerMemory))
     )
@@ -135,7 +135,7 @@ it.live("the effect of a pipe keeps the span of its handler, but not its lock or
     const work = (self) =>
       DistributedLock.withLock("other")(() =>
         inTransaction(
-          Effect.zipRight(self.pipe(Effect.zipRight(piped, Effect.never), () => new Poke()), Deferred.await(seen))
+          Effect.andThen(self.pipe(Effect.andThen(piped, Effect.never), () => new Poke()), Deferred.await(seen))
         )
       )
     expect(yield* run(yield* ActorSystem.spawn(plain(work)))).toEqual({ ...inherited, span: true })
@@ -144,7 +144,7 @@ it.live("the effect of a pipe keeps the span of its handler, but not its lock or
 it.live("a handler has the Scope of its actor, and nothing of the fiber that asks", () =>
   Effect.scoped(Effect.gen(function*() {
     const closed = []
-    const work = () => Effect.zipRight(Effect.addFinalizer(() => Effect.sync(() => closed.push(1))), has(Setting))
+    const work = () => Effect.andThen(Effect.addFinalizer(() => Effect.sync(() => closed.push(1))), has(Setting))
     const scope = yield* Scope.make()
     const ref = yield* Effect.provideService(ActorSystem.spawn(plain(work)), Scope.Scope, scope)
     expect(yield* Effect.provideService(run(ref), Setting, "on")).toBe(false)
@@ -166,9 +166,9 @@ describe("a plain actor that a durable step has spawned", () => {
         yield* step(helper, isFirst)
       })
     )
-    return Effect.zipRight(Effect.exit(ask(Caller, "x", new Step())), ask(Caller, "x", new Step())).pipe(
+    return Effect.andThen(Effect.exit(ask(Caller, "x", new Step())), ask(Caller, "x", new Step())).pipe(
       Effect.provide(Layer.provideMerge(hosting([Caller, Callee], options), ActorSystem.layerLocal())),
-      Logger.withMinimumLogLevel(LogLevel.None)
+      Effect.provideService(References.MinimumLogLevel, "None")
     )
   }
 

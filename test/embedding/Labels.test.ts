@@ -1,18 +1,19 @@
 /** Log lines and spans say whose code has made them. */
 import { expect, it } from "@effect/vitest"
-import { DurableQueue, Workflow } from "@effect/workflow"
 import { Effect, Layer, Logger, Schema } from "effect"
+import { DurableQueue, Workflow } from "effect/workflow"
 import { ActorNode, DurableActor } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { DurableActorTest } from "synod/testing"
+import * as OldLogger from "../old/Logger.js"
 import { ask, Chain, durable, hosting, places, Step, until } from "./actors.js"
 
 /** Keeps the annotations of the last line with each text. */
 const recorder = () => {
   const lines = {}
-  const logger = Logger.make(({ annotations, message }) => lines[String(message)] = Object.fromEntries(annotations))
-  return { lines, logging: Logger.replace(Logger.defaultLogger, logger) }
+  const logger = OldLogger.make(({ annotations, message }) => lines[String(message)] = Object.fromEntries(annotations))
+  return { lines, logging: Logger.layer([logger]) }
 }
 
 it.live("the log lines of handlers and jobs name their actor, beside the annotations of the node", () => {
@@ -64,7 +65,7 @@ it.live("the log lines of a workflow and of its queue's worker name the executio
   const { lines, logging } = recorder()
   const keyed = { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id }
   const Pdfs = DurableQueue.make({ name: "Pdfs", ...keyed })
-  const Invoice = Workflow.make({ name: "Invoice", ...keyed })
+  const Invoice = Workflow.make("Invoice", { ...keyed })
   const app = Layer.merge(
     Invoice.toLayer(({ id }) => Effect.andThen(Effect.log("body"), DurableQueue.process(Pdfs, { id }))),
     DurableQueue.worker(Pdfs, () => Effect.log("worker"))

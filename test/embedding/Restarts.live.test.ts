@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
+import * as References from "effect/References"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
@@ -55,12 +55,12 @@ const electionTimeout = "1 second"
 const services = application({
   layer: ({ data, node, ports }) => {
     const place = { node, nodes: Object.keys(ports) }
-    const commit = Layer.unwrapScoped(Effect.map(
+    const commit = Layer.unwrap(Effect.map(
       TransactionalStore.make({ node, name: "store" }),
       (store) =>
         TwoPhaseCommit.layer({ ...place, participants: [TwoPhaseCommit.shared(store, TransactionalStore.payload)] })
     ))
-    const actor = Layer.scopedDiscard(
+    const actor = Layer.effectDiscard(
       Effect.flatMap(ActorSystem.spawn(Pinged), (ref) => Receptionist.register(keyOf(node), ref))
     )
     return Layer.mergeAll(
@@ -74,7 +74,7 @@ const services = application({
     Effect.all([
       DistributedLock.withLock("one")(() => KeyValue.put("key", "value")),
       Effect.forEach(nodes, (node) =>
-        Stream.runHead(Stream.flattenIterables(Receptionist.changes(keyOf(node)))).pipe(
+        Stream.runHead(Stream.flattenIterable(Receptionist.changes(keyOf(node)))).pipe(
           Effect.flatMap((ref) => ActorRef.ask(Option.getOrThrow(ref), new Ping()))
         )),
       TwoPhaseCommit.run(
@@ -113,15 +113,14 @@ const rollingRestart = ({ layer, use }: Application<never>, nodes: ReadonlyArray
     let phase = "start"
     const running = new Map<
       string,
-      { readonly scope: Scope.CloseableScope; readonly context: Context.Context<never> }
+      { readonly scope: Scope.Closeable; readonly context: Context.Context<never> }
     >()
     const on = <A, E, R>(node: string, effect: Effect.Effect<A, E, R>) =>
       effect.pipe(
-        Effect.provide(Logger.replace(
-          Logger.defaultLogger,
-          Logger.make(({ message }) => void warnings.push(`${phase}, at ${node}: ${message}`))
-        )),
-        Logger.withMinimumLogLevel(LogLevel.Warning)
+        Effect.provide(
+          Logger.layer([Logger.make(({ message }) => void warnings.push(`${phase}, at ${node}: ${message}`))])
+        ),
+        Effect.provideService(References.MinimumLogLevel, "Warn")
       )
     const start = (node: string) =>
       Effect.gen(function*() {

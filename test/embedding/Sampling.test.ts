@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Option, Schema, Tracer } from "effect"
 import { Actor, ActorRef, ActorSystem } from "synod"
-import * as Spans from "synod/edition/Spans"
+import * as Spans from "synod/fibers/Spans"
 import { ask, Chain, durable, hosting, places, plain, Poke, remote, Run, run, until } from "./actors.js"
 
 const traceId = "4bf92f3577b34da6a3ce929d0e0e4736"

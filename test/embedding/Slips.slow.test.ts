@@ -39,7 +39,7 @@ const logging = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.suspend(() => {
     const lines: Array<string> = []
     const logger = Logger.make(({ cause, message }) => void lines.push(`${message} ${Cause.pretty(cause)}`))
-    return Effect.provide(effect, Logger.replace(Logger.defaultLogger, logger)).pipe(
+    return Effect.provide(effect, Logger.layer([logger])).pipe(
       Effect.map((result) => [result, lines.join("\n")] as const)
     )
   })
@@ -57,7 +57,7 @@ describe("a handler that returns a Promise crashes with the remedy, and leaves t
     "async": async () => 1,
     "async, and rejects": () => Promise.reject(new Error("must not end the process")),
     "async inside an Effect": () => Effect.sync(async () => 1),
-    "async after a wait": () => Effect.map(Effect.yieldNow(), async () => 1)
+    "async after a wait": () => Effect.map(Effect.yieldNow, async () => 1)
   }
   for (const [name, slip] of Object.entries(slips)) {
     it.effect(`of a plain actor: ${name}`, () =>
@@ -68,7 +68,7 @@ describe("a handler that returns a Promise crashes with the remedy, and leaves t
         })
         const [state, log] = yield* ActorSystem.spawn(Plain, { supervision: Supervision.resume }).pipe(
           Effect.tap((ref) => ActorRef.tell(ref, new Slip())),
-          Effect.flatMap((ref) => Effect.zipLeft(ActorRef.ask(ref, new Get()), settle)),
+          Effect.flatMap((ref) => Effect.tap(ActorRef.ask(ref, new Get()), settle)),
           Effect.provide(ActorSystem.layerLocal()),
           logging
         )
@@ -132,7 +132,7 @@ describe("the `apply` of a state machine", () => {
     assert.throws(() => DiskState.replicate({} as never, "total", onDisk), TypeError, "Remove `async`")
   })
 
-  it.scoped("fails a command for which it returns a Promise, and keeps the state", () =>
+  it.effect("fails a command for which it returns a Promise, and keeps the state", () =>
     Effect.gen(function*() {
       const apply = (sum: number, by: number) =>
         by < 0 ? Promise.reject(new Error("no")) as never : [sum + by, sum + by] as const
@@ -189,7 +189,7 @@ describe("a second machine of one name is refused with the remedy", () => {
       Effect.gen(function*() {
         const own = Effect.flatMap(Consensus, ({ replicate }) => replicate(totalNamed(name)))
         for (const order of [[own, Layer.build(service)], [Layer.build(service), own]] as const) {
-          const refusal = yield* Effect.zipRight(order[0], refusalOf(order[1])).pipe(
+          const refusal = yield* Effect.andThen(order[0], refusalOf(order[1])).pipe(
             Effect.scoped,
             Effect.provide(Layer.provideMerge(Raft.layer(alone), ground()))
           )
@@ -211,7 +211,7 @@ describe("a semaphore has one size at a time", () => {
   const said = (held: number, given: number) =>
     `the semaphore "s" is held with ${held} permits in all, and this call gives it ${given}; use the same size`
 
-  it.scoped("a larger or smaller one is refused on every node, until the holders have left", () =>
+  it.effect("a larger or smaller one is refused on every node, until the holders have left", () =>
     Effect.gen(function*() {
       const [a, b] = yield* twoNodes
       yield* Effect.scoped(Effect.gen(function*() {
@@ -227,7 +227,7 @@ describe("a semaphore has one size at a time", () => {
       }
     }).pipe(Effect.scoped, quiet, going))
 
-  it.scoped("of two concurrent requests with different sizes, the later one holds nothing", () =>
+  it.effect("of two concurrent requests with different sizes, the later one holds nothing", () =>
     Effect.gen(function*() {
       const nodes = yield* twoNodes
       const results = yield* Effect.forEach(nodes, (node, i) => refusalOf(node.semaphore("s", 2 + i).take(1)), {

@@ -26,13 +26,13 @@ it.live("a node that is interrupted while a journal opens has released it when t
           Effect.uninterruptible(
             Effect.tap(
               files.open(options),
-              () => Effect.zipRight(Deferred.succeed(locked, undefined), Effect.sleep(100))
+              () => Effect.andThen(Deferred.succeed(locked, undefined), Effect.sleep(100))
             )
           )
       }))
     )
     const storage = Layer.provide(slow, Storage.layerFile({ directory: data }))
-    const node = yield* Effect.fork(Layer.launch(on(Total.layer, { storage })))
+    const node = yield* Effect.forkChild(Layer.launch(on(Total.layer, { storage })))
     yield* Deferred.await(locked)
     yield* Fiber.interrupt(node)
     assert.isTrue(yield* Effect.isSuccess(Effect.scoped(Layer.build(on(Total.layer, { data })))))

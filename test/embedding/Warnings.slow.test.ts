@@ -5,7 +5,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -18,6 +18,7 @@ import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
 import { Nodes } from "synod/testing"
 import { add, Counter } from "../durable/actors/actor-node/support.js"
+import * as OldLogger from "../old/Logger.js"
 import { going, id } from "../services/support.js"
 import { it as simulated } from "../simulated.js"
 
@@ -30,8 +31,8 @@ const watched = <E>(
     const warnings: Array<string> = []
     const logger = Logger.make(({ message }) => void warnings.push(String(message)))
     return going(Effect.scoped(test(warnings)), 100).pipe(
-      Effect.provide([Network.layerMemory(), Storage.layerMemory, Logger.replace(Logger.defaultLogger, logger)]),
-      Logger.withMinimumLogLevel(LogLevel.Warning)
+      Effect.provide([Network.layerMemory(), Storage.layerMemory, Logger.layer([logger])]),
+      Effect.provideService(References.MinimumLogLevel, "Warn")
     )
   })
 
@@ -70,7 +71,7 @@ describe("a restart warns only of real trouble", () => {
       yield* Layer.buildWithScope(layerOf("b"), own)
       const transaction = run([TwoPhaseCommit.enlist({ node: id("b"), id: "slow", payload }, 1)], { await: "decision" })
       const { tx } = yield* transaction
-      const stopping = yield* Effect.fork(Scope.close(own, Exit.void))
+      const stopping = yield* Effect.forkChild(Scope.close(own, Exit.void))
       const late = yield* Effect.delay(transaction, 100)
       yield* Fiber.join(stopping)
       return { isCommitted: committed.includes(tx), late }
@@ -99,7 +100,9 @@ simulated.sim(
   { seeds: 1 },
   Effect.gen(function*() {
     const lines: Array<string> = []
-    const logger = Logger.add(Logger.make(({ logLevel, message }) => void lines.push(`${logLevel.label} ${message}`)))
+    const logger = Logger.layer([
+      OldLogger.make(({ logLevel, message }) => void lines.push(`${logLevel.label} ${message}`))
+    ], { mergeWithExisting: true })
     const layer = Layer.provide(ActorNode.layer([Counter], { partitions: 2, peers: nodes }), logger)
     const cluster = yield* Nodes.make()
     const [a, b] = yield* Effect.forEach(nodes, (node) => cluster.start(node, layer))

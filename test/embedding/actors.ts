@@ -73,4 +73,4 @@ export const remote = (behavior, options = {}, spawnOptions = {}) =>
   })
 
 export const until = (isDone: () => boolean): Effect.Effect<void> =>
-  Effect.suspend(() => isDone() ? Effect.void : Effect.zipRight(Effect.sleep(2), until(isDone)))
+  Effect.suspend(() => isDone() ? Effect.void : Effect.andThen(Effect.sleep(2), until(isDone)))

@@ -4,7 +4,7 @@ import { Context, Effect } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
 
 export const users = ["ann", "bob", "cy", "di", "eve", "fay"]
-const User = Context.GenericTag<string>("test/User")
+const User = Context.Service<string>("test/User")
 
 /** A storage that is enabled slows down all promises of the process. */
 export const makeStorage = Effect.acquireRelease(
@@ -28,7 +28,7 @@ export const expectOwnContexts = (prepare) =>
       if (storage.getStore() !== user) seen.push(`${user} sees ${storage.getStore()}`)
     })
     const wait = yield* prepare(look)
-    const request = (user) => Effect.provideService(Effect.zipRight(wait(user), look), User, user)
+    const request = (user) => Effect.provideService(Effect.andThen(wait(user), look), User, user)
     yield* Effect.forEach(users, (user) => as(storage, user, request(user)), { concurrency: "unbounded" })
     expect(seen).toEqual([])
   }))

@@ -1,7 +1,6 @@
 /** The thread of the fuzzers. It runs one for each message, and replies with the verdicts or with the broken law. */
 import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
 import { parentPort } from "node:worker_threads"
 import { backups } from "./backups.js"
 import { frames } from "./frames.js"
@@ -33,5 +32,5 @@ parentPort!.on("message", ({ count, name, seed }: Order) =>
   Effect.gen(function*() {
     const judge: Judge = yield* fuzzers[name]
     return yield* Effect.promise(() => run(judge, seed, count))
-  }).pipe(Effect.scoped, Logger.withMinimumLogLevel(LogLevel.Error), Effect.runPromise)
+  }).pipe(Effect.scoped, Effect.provideService(References.MinimumLogLevel, "Error"), Effect.runPromise)
     .catch(String).then((result) => parentPort!.postMessage(result, [])))

@@ -10,8 +10,8 @@ import { served } from "../durable/gateway/served.js"
 import { bent, type Judge, oneIn, pick } from "./inputs.js"
 import { oddTexts, oddValues } from "./requests.js"
 
-const Tree = Schema.Union(Schema.Int, Schema.Array(Schema.suspend(() => Tree)))
-const payload = { tree: Tree, at: Schema.Date, notes: Schema.Record({ key: Schema.String, value: Schema.String }) }
+const Tree = Schema.Union([Schema.Int, Schema.Array(Schema.suspend(() => Tree))])
+const payload = { tree: Tree, at: Schema.Date, notes: Schema.Record(Schema.String, Schema.String) }
 const [Put, Get, Secret] = ["Put", "Get", "Secret"].map((tag) =>
   Actor.Request(tag, { payload, success: Schema.String })
 )

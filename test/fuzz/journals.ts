@@ -1,6 +1,6 @@
 /** The folder of a closed journal with a checkpoint and several segments, of which one file has random changes. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import assert from "node:assert/strict"
 import * as fs from "node:fs"
 import { fileStorage, life, recovered, show, temporary, text } from "../storage/support.js"
@@ -36,12 +36,12 @@ export const journals = Effect.gen(function*() {
     const changed = new Map(files).set(name, Buffer.concat([bent(bytes.subarray(0, used), choice), tail]))
     for (const old of fs.readdirSync(folder)) fs.rmSync(`${folder}/${old}`)
     for (const [file, content] of changed) fs.writeFileSync(`${folder}/${file}`, content)
-    const result = await Effect.runPromise(Effect.either(open))
-    if (Either.isRight(result)) {
-      assert.ok(result.right === expected, `a change of ${name} has changed the content`)
+    const result = await Effect.runPromise(Effect.result(open))
+    if (Result.isSuccess(result)) {
+      assert.ok(result.success === expected, `a change of ${name} has changed the content`)
       return "whole"
     }
-    assert.equal(result.left._tag, "StorageCorrupt", result.left.message)
+    assert.equal(result.failure._tag, "StorageCorrupt", result.failure.message)
     assert.deepEqual(filesOf(folder), changed)
     return "refused"
   }

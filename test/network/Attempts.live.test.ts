@@ -18,7 +18,7 @@ const aborted = (network: NetworkService) =>
 /** Passes on the listener's first answer only when it has also answered a second attempt, as on a busy machine. */
 const slowPath = (port: number, target: number) =>
   Effect.acquireRelease(
-    Effect.async<Net.Server>((resume) => {
+    Effect.callback<Net.Server>((resume) => {
       const answers: Array<() => void> = []
       const server = Net.createServer((dialler) => {
         const listener = Net.connect({ ...at(target) })
@@ -32,7 +32,7 @@ const slowPath = (port: number, target: number) =>
     (server) => Effect.sync(() => void server.close())
   )
 
-it.scopedLive("the attempt that a member abandons for a faster one is counted, and logs no warning", () => {
+it.live("the attempt that a member abandons for a faster one is counted, and logs no warning", () => {
   const lines: Array<string> = []
   return Effect.gen(function*() {
     const [ofA, ofB, slow] = [yield* freePort, yield* freePort, yield* freePort]
@@ -44,7 +44,7 @@ it.scopedLive("the attempt that a member abandons for a faster one is counted, a
   }).pipe(Effect.provide(logged(lines)))
 })
 
-it.scopedLive("a connection that ends within its HELLO is logged", () => {
+it.live("a connection that ends within its HELLO is logged", () => {
   const lines: Array<string> = []
   return Effect.gen(function*() {
     const port = yield* freePort

@@ -2,10 +2,12 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as Choice from "../../src/core/Choice.js"
 import type { NodeId } from "../../src/core/NodeId.js"
 import * as BulkFrames from "../../src/network/BulkFrames.js"
@@ -30,13 +32,15 @@ const collecting = (node: NodeId, options: Partial<BulkFrames.BulkOptions<number
 /** Lets time pass until the effect ends. */
 const inTime = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.gen(function*() {
-    const fiber = yield* Effect.fork(effect)
-    while ((yield* Fiber.poll(fiber))._tag === "None") yield* TestClock.adjust("50 millis")
+    const fiber = yield* Effect.forkChild(effect)
+    while ((yield* Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())))._tag === "None") {
+      yield* TestClock.adjust("50 millis")
+    }
     return yield* Fiber.join(fiber)
   })
 
 describe("BulkFrames", () => {
-  it.scoped("each frame arrives once and in order on a network that loses, repeats and reorders messages", () =>
+  it.effect("each frame arrives once and in order on a network that loses, repeats and reorders messages", () =>
     Effect.gen(function*() {
       const sender = yield* BulkFrames.join({ node: a, header, receive: ignore, windowBytes: 240 })
       const { got } = yield* collecting(b)
@@ -59,13 +63,13 @@ describe("BulkFrames", () => {
       Network.layerMemory({ serialise: true })
     ))))
 
-  it.scoped("a sender waits for a slow consumer", () =>
+  it.effect("a sender waits for a slow consumer", () =>
     Effect.gen(function*() {
-      const latch = yield* Effect.makeLatch(false)
+      const latch = yield* Latch.make(false)
       yield* BulkFrames.join({ node: b, header, receive: () => latch.await })
       const sender = yield* BulkFrames.join({ node: a, header, receive: ignore, windowBytes: 16, patience: "1 second" })
       let sent = 0
-      const sending = yield* Effect.fork(
+      const sending = yield* Effect.forkChild(
         Effect.forEach([1, 2, 3, 4], (i) => Effect.tap(sender.send(b, i, Float64Array.of(i)), () => void sent++))
       )
       yield* TestClock.adjust("2 seconds") // the receiver is slow, but it answers
@@ -76,9 +80,9 @@ describe("BulkFrames", () => {
       assert.strictEqual(sent, 4)
     }).pipe(Effect.provide(Network.layerMemory())))
 
-  it.scoped("a frame that fits does not overtake the frames that wait", () =>
+  it.effect("a frame that fits does not overtake the frames that wait", () =>
     Effect.gen(function*() {
-      const latch = yield* Effect.makeLatch(false)
+      const latch = yield* Latch.make(false)
       const got: Array<number> = []
       yield* BulkFrames.join({
         node: b,
@@ -98,7 +102,7 @@ describe("BulkFrames", () => {
       assert.deepStrictEqual(got, [0, 1, 2, 3])
     }).pipe(Effect.provide(Network.layerMemory())))
 
-  it.scoped("a peer that never answers is an error", () =>
+  it.effect("a peer that never answers is an error", () =>
     Effect.gen(function*() {
       const sender = yield* BulkFrames.join({ node: a, header, receive: ignore, patience: "1 second" })
       yield* sender.send(b, 1, Uint8Array.of(1))
@@ -106,11 +110,11 @@ describe("BulkFrames", () => {
       assert.deepStrictEqual([error.peer, error.millis], [b, 1_000])
     }).pipe(Effect.provide(Network.layerMemory())))
 
-  it.scoped("a peer that restarts receives what it had not consumed", () =>
+  it.effect("a peer that restarts receives what it had not consumed", () =>
     Effect.gen(function*() {
       const sender = yield* BulkFrames.join({ node: a, header, receive: ignore })
       const life = yield* Scope.make()
-      const former = yield* Scope.extend(collecting(b), life)
+      const former = yield* Scope.provide(collecting(b), life)
       yield* sender.send(b, 1, Uint8Array.of(1))
       yield* sender.flush(b)
       yield* Scope.close(life, Exit.void)
@@ -122,7 +126,7 @@ describe("BulkFrames", () => {
       assert.deepStrictEqual(next.got.map(([about]) => about), [2, 3])
     }).pipe(Effect.provide(Network.layerMemory())))
 
-  it.scopedLive("arrays of every class cross real sockets", () =>
+  it.live("arrays of every class cross real sockets", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const arrays = [

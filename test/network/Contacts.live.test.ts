@@ -18,7 +18,7 @@ const folder = Effect.acquireRelease(
 const cluster = Effect.gen(function*() {
   const directory = yield* folder
   const ports: Record<string, number> = {}
-  const nodes = new Map<string, { readonly scope: Scope.CloseableScope; readonly reaches: (id: string) => boolean }>()
+  const nodes = new Map<string, { readonly scope: Scope.Closeable; readonly reaches: (id: string) => boolean }>()
   const stop = (id: string) =>
     Effect.suspend(() => {
       const scope = nodes.get(id)?.scope
@@ -30,7 +30,7 @@ const cluster = Effect.gen(function*() {
       ports[id] ??= yield* freePort
       const node = NodeId.make(id)
       const scope = yield* Scope.make()
-      const network = yield* Scope.extend(
+      const network = yield* Scope.provide(
         serviceOf(tcp(node, ports, {
           peers: Object.fromEntries([...known, id].map((peer) => [peer, at(ports[peer]!)])),
           meetsStrangers: true,
@@ -38,7 +38,7 @@ const cluster = Effect.gen(function*() {
         })),
         scope
       )
-      const endpoint = yield* Scope.extend(network.join({ node, codec: text, receive: () => {} }), scope)
+      const endpoint = yield* Scope.provide(network.join({ node, codec: text, receive: () => {} }), scope)
       nodes.set(id, { scope, reaches: (peer) => endpoint.reachable(NodeId.make(peer)) })
     })
   yield* Effect.addFinalizer(() => Effect.forEach([...nodes.keys()], stop))
@@ -47,7 +47,7 @@ const cluster = Effect.gen(function*() {
 })
 
 describe("layerTcp that meets strangers", () => {
-  it.scopedLive("nodes that know one address find all other nodes, also if they restart while the node at that address is down", () =>
+  it.live("nodes that know one address find all other nodes, also if they restart while the node at that address is down", () =>
     Effect.gen(function*() {
       const { start, stop, whole } = yield* cluster
       yield* start("a", [])
@@ -66,7 +66,7 @@ describe("layerTcp that meets strangers", () => {
       yield* whole
     }))
 
-  it.scopedLive("a node that moves is found at its new address", () =>
+  it.live("a node that moves is found at its new address", () =>
     Effect.gen(function*() {
       const { ports, start, stop, whole } = yield* cluster
       yield* start("a", [])
@@ -79,7 +79,7 @@ describe("layerTcp that meets strangers", () => {
       yield* whole
     }))
 
-  it.scopedLive("a damaged address file is ignored and replaced", () =>
+  it.live("a damaged address file is ignored and replaced", () =>
     Effect.gen(function*() {
       const { directory, start, whole } = yield* cluster
       const file = join(directory, "b.json")

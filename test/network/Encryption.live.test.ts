@@ -17,7 +17,7 @@ import { hello, identity, quick } from "./tcpSupport.js"
 
 const listening = (server: Net.Server) =>
   Effect.acquireRelease(
-    Effect.async<number>((resume) => {
+    Effect.callback<number>((resume) => {
       server.listen(at(0), () => resume(Effect.succeed((server.address() as Net.AddressInfo).port)))
     }),
     () => Effect.sync(() => server.close())
@@ -57,17 +57,17 @@ describe("a relay between three nodes with a secret", () => {
       return Buffer.concat(seen)
     }))
 
-  it.scopedLive("sees no stored value", () =>
+  it.live("sees no stored value", () =>
     Effect.map(trafficOf(undefined), (bytes) => {
       expect(bytes.length).toBeGreaterThan(1_000)
       expect(bytes.includes("4111-1111-1111")).toBe(false)
     }))
 
-  it.scopedLive("sees it with insecurePlainMessages", () =>
+  it.live("sees it with insecurePlainMessages", () =>
     Effect.map(trafficOf(true), (bytes) => expect(bytes.includes("4111-1111-1111")).toBe(true)))
 })
 
-it.scopedLive.each([false, true])(
+it.live.each([false, true])(
   "a reader of a broker sees messages only with insecurePlainMessages: %s",
   (insecurePlainMessages) =>
     Effect.gen(function*() {
@@ -86,7 +86,7 @@ it.scopedLive.each([false, true])(
     })
 )
 
-it.scopedLive("a listener with a certificate instead of the key gets nothing, also if the checks of Node.js are off", () =>
+it.live("a listener with a certificate instead of the key gets nothing, also if the checks of Node.js are off", () =>
   Effect.gen(function*() {
     vi.stubEnv("NODE_TLS_REJECT_UNAUTHORIZED", "0")
     yield* Effect.addFinalizer(() => Effect.sync(() => vi.unstubAllEnvs()))
@@ -104,7 +104,7 @@ it.scopedLive("a listener with a certificate instead of the key gets nothing, al
     expect((yield* network.stats).dropped.untrusted).toBeGreaterThan(0)
   }))
 
-it.scopedLive("a node that does not encrypt is refused, and the log names the remedy", () =>
+it.live("a node that does not encrypt is refused, and the log names the remedy", () =>
   Effect.gen(function*() {
     const lines: Array<string> = []
     const port = yield* freePort
@@ -115,7 +115,7 @@ it.scopedLive("a node that does not encrypt is refused, and the log names the re
     expect((yield* network.stats).connections).toBe(0)
   }))
 
-it.scopedLive("a short secret is refused with the command that makes a good one", () =>
+it.live("a short secret is refused with the command that makes a good one", () =>
   Effect.map(
     Effect.flip(serviceOf(tcp(b, { b: 0 }, { secret: "fifteen symbols" }))),
     ({ message }) => expect(message).toMatch(/fewer than 16 characters.*openssl rand -hex 32/)

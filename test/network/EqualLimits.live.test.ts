@@ -6,7 +6,7 @@ import { ActorStore, DurableActors, Raft, Storage } from "../../src/index.js"
 import { logged } from "./logged.js"
 import { a, b, freePort, tcp } from "./support.js"
 
-it.scopedLive("nodes warn of each limit that must be equal and differs, and of no other", () =>
+it.live("nodes warn of each limit that must be equal and differs, and of no other", () =>
   Effect.gen(function*() {
     const ports = { a: yield* freePort, b: yield* freePort }
     const lines: Array<string> = []

@@ -3,7 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as Choice from "../../src/core/Choice.js"
 import type { NodeId } from "../../src/core/NodeId.js"
 import * as FaultInjection from "../../src/network/FaultInjection.js"
@@ -32,14 +32,14 @@ const hundred = Array.from({ length: 100 }, (_, i) => String(i))
 const arrived = hundred.map((message) => `ab:${message}`)
 
 describe("FaultInjection", () => {
-  it.scoped("without faults every message passes, in order", () =>
+  it.effect("without faults every message passes, in order", () =>
     Effect.gen(function*() {
       const { send, taken } = yield* build({})
       for (const message of hundred) send(a, b, message)
       assert.deepStrictEqual(yield* taken, arrived)
     }))
 
-  it.scoped("the benign choice is a clean run under any plan", () =>
+  it.effect("the benign choice is a clean run under any plan", () =>
     Effect.gen(function*() {
       const { control, send, taken } = yield* build({
         choice: Choice.benign,
@@ -56,7 +56,7 @@ describe("FaultInjection", () => {
       assert.strictEqual((yield* control.stats).passed, 100)
     }))
 
-  it.scoped("a grudge is one-way; heal ends it", () =>
+  it.effect("a grudge is one-way; heal ends it", () =>
     Effect.gen(function*() {
       const { control, endpoints, send, taken } = yield* build({ grudge: Grudge.oneWay([b], [a]) })
       send(a, b, "cut")
@@ -69,7 +69,7 @@ describe("FaultInjection", () => {
       assert.strictEqual((yield* control.stats).cut, 1)
     }))
 
-  it.scoped("messages in flight are lost when a cut appears", () =>
+  it.effect("messages in flight are lost when a cut appears", () =>
     Effect.gen(function*() {
       const { control, send, taken } = yield* build({ faults: { delay: { _tag: "Constant", millis: 10 } } })
       send(a, b, "delayed")
@@ -85,7 +85,7 @@ describe("FaultInjection", () => {
       assert.strictEqual((yield* control.stats).cut, 2)
     }))
 
-  it.scoped("an isolated node receives only its own messages, and no other node receives them", () =>
+  it.effect("an isolated node receives only its own messages, and no other node receives them", () =>
     Effect.gen(function*() {
       const { control, send, taken } = yield* build({}, [a, b, c])
       yield* control.isolate(b)
@@ -93,14 +93,14 @@ describe("FaultInjection", () => {
       assert.sameMembers(yield* taken, ["ac:x", "bb:x"])
     }))
 
-  it.scoped("loss and duplication occur at their rates and are counted", () =>
+  it.effect("loss and duplication occur at their rates and are counted", () =>
     Effect.gen(function*() {
       const { control, send, taken } = yield* build({
         choice: Choice.random(1),
         faults: { loss: 0.2, duplication: 0.1 }
       })
       for (let i = 0; i < 10_000; i++) send(a, b, "x")
-      const received = (yield* Effect.zipRight(Effect.repeatN(turn, 20), taken)).length
+      const received = (yield* Effect.andThen(Effect.repeat(turn, { times: 20 }), taken)).length
       const { duplicated, lost } = yield* control.stats
       assert.strictEqual(received, 10_000 - lost + duplicated)
       assert.approximately(lost, 2_000, 200)
@@ -108,17 +108,17 @@ describe("FaultInjection", () => {
     }))
 
   for (const when of ["in the plan", "later"]) {
-    it.scoped(`faults that are given ${when}, without a choice, occur at their rate, and the logged seed repeats them`, () =>
+    it.effect(`faults that are given ${when}, without a choice, occur at their rate, and the logged seed repeats them`, () =>
       Effect.gen(function*() {
         const lines: Array<string> = []
-        const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
+        const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
         const run = (plan: FaultInjection.Plan) =>
           Effect.scoped(Effect.gen(function*() {
             const { control, send, taken } = yield* build(when === "later" ? { ...plan, faults: {} } : plan)
             send(a, b, "first")
             if (when === "later") yield* control.setFaults(plan.faults!)
             for (const message of hundred) send(a, b, message)
-            yield* Effect.repeatN(turn, 5)
+            yield* Effect.repeat(turn, { times: 5 })
             return yield* taken
           })).pipe(Effect.provide(logger))
         const faults = { loss: 0.2 }
@@ -133,7 +133,7 @@ describe("FaultInjection", () => {
       }))
   }
 
-  it.scoped("varying delays do not change the order of a link", () =>
+  it.effect("varying delays do not change the order of a link", () =>
     Effect.gen(function*() {
       const { control, send, taken } = yield* build({
         choice: Choice.random(2),
@@ -146,7 +146,7 @@ describe("FaultInjection", () => {
       assert.strictEqual((yield* control.stats).delayed, 100)
     }))
 
-  it.scoped("a message without delay does not overtake one that is due now", () =>
+  it.effect("a message without delay does not overtake one that is due now", () =>
     Effect.gen(function*() {
       const { control, send, taken } = yield* build({ faults: { delay: { _tag: "Constant", millis: 5 } } })
       send(a, b, "slow")
@@ -157,7 +157,7 @@ describe("FaultInjection", () => {
       assert.deepStrictEqual(yield* taken, ["ab:slow", "ab:fast"])
     }))
 
-  it.scoped("a message does not overtake one that is due at the moment of sending", () =>
+  it.effect("a message does not overtake one that is due at the moment of sending", () =>
     Effect.gen(function*() {
       const sent: Array<string> = []
       const join = <M>({ channel = "main", node }: Network.JoinOptions<M>) =>
@@ -185,7 +185,7 @@ describe("FaultInjection", () => {
       assert.deepStrictEqual(sent, ["c:first", "b:slow", "b:fast"])
     }))
 
-  it.scoped("reordering loses nothing and changes the order", () =>
+  it.effect("reordering loses nothing and changes the order", () =>
     Effect.gen(function*() {
       const { control, send, taken } = yield* build({
         choice: Choice.random(3),
@@ -199,7 +199,7 @@ describe("FaultInjection", () => {
       assert.isAbove((yield* control.stats).reordered, 10)
     }))
 
-  it.scoped("corruption is a counted loss when checked, and a changed message or a loss when not", () =>
+  it.effect("corruption is a counted loss when checked, and a changed message or a loss when not", () =>
     Effect.gen(function*() {
       const corruption = (mode: "checked" | "unchecked") => ({ corruption: { probability: 1, mode } })
       const { control, send, taken } = yield* build({ choice: Choice.random(4), faults: corruption("checked") })
@@ -213,7 +213,7 @@ describe("FaultInjection", () => {
       assert.isAbove(got.filter((message) => message !== "ab:a longer message").length, got.length / 2)
     }))
 
-  it.scoped("faults of one link affect neither the messages nor the random choices of other links", () =>
+  it.effect("faults of one link affect neither the messages nor the random choices of other links", () =>
     Effect.gen(function*() {
       const run = (linkFaults: FaultInjection.LinkFaults) =>
         Effect.gen(function*() {
@@ -233,7 +233,7 @@ describe("FaultInjection", () => {
       assert.deepStrictEqual(toB(one), toB(two))
     }))
 
-  it.scoped("the number of delayed messages is limited", () =>
+  it.effect("the number of delayed messages is limited", () =>
     Effect.gen(function*() {
       const { control, send } = yield* build({ maxInFlight: 10, faults: { delay: { _tag: "Constant", millis: 1 } } })
       for (const message of hundred) send(a, b, message)

@@ -16,7 +16,7 @@ const tls = { ...member, ca: authority }
 
 /** Waits until the counters satisfy a condition. */
 const counted = (network: Network.NetworkService, holds: (stats: Network.NetworkStats) => boolean) =>
-  Effect.repeat(Effect.zipRight(turn, network.stats), { until: (stats) => holds(stats) })
+  Effect.repeat(Effect.andThen(turn, network.stats), { until: (stats) => holds(stats) })
 
 const two = (one: Partial<Network.TcpOptions>, other: Partial<Network.TcpOptions> = one) =>
   Effect.gen(function*() {
@@ -30,7 +30,7 @@ const two = (one: Partial<Network.TcpOptions>, other: Partial<Network.TcpOptions
   })
 
 describe("layerTcp with TLS", () => {
-  it.scopedLive("members exchange messages, whose text is not readable on the wire", () =>
+  it.live("members exchange messages, whose text is not readable on the wire", () =>
     Effect.gen(function*() {
       const { endpoint, got, here } = yield* two({ tls })
       yield* until(() => endpoint.reachable(b))
@@ -40,7 +40,7 @@ describe("layerTcp with TLS", () => {
       assert.deepStrictEqual((yield* here.stats).dropped["untrusted"], undefined)
     }))
 
-  it.scopedLive("both sides refuse a certificate of another authority, whatever NODE_TLS_REJECT_UNAUTHORIZED says", () =>
+  it.live("both sides refuse a certificate of another authority, whatever NODE_TLS_REJECT_UNAUTHORIZED says", () =>
     Effect.gen(function*() {
       yield* Effect.acquireRelease(
         Effect.sync(() => {
@@ -55,7 +55,7 @@ describe("layerTcp with TLS", () => {
       assert.strictEqual((yield* here.stats).connections + (yield* there.stats).connections, 0)
     }))
 
-  it.scopedLive("a node that dials sends small messages at once, and keeps idle connections alive", () =>
+  it.live("a node that dials sends small messages at once, and keeps idle connections alive", () =>
     Effect.gen(function*() {
       const settings: Array<string> = []
       const { setKeepAlive, setNoDelay } = Tls.TLSSocket.prototype
@@ -77,7 +77,7 @@ describe("layerTcp with TLS", () => {
       assert.includeMembers(settings, ["no delay: true", "keep-alive: true"])
     }))
 
-  it.scopedLive("a peer without TLS is refused", () =>
+  it.live("a peer without TLS is refused", () =>
     Effect.gen(function*() {
       const { network, port } = yield* listener({ tls })
       Net.connect(at(port)).on("error", () => {}).end(frame(hello({}))).resume()
@@ -88,7 +88,7 @@ describe("layerTcp with TLS", () => {
 })
 
 describe("layerTcp without a secret", () => {
-  it.scopedLive("does not start", () =>
+  it.live("does not start", () =>
     Effect.gen(function*() {
       for (const secret of ["", " \n", "\0\0"]) {
         const error = yield* Effect.flip(serviceOf(tcp(a, { a: 0 }, { secret })))
@@ -100,7 +100,7 @@ describe("layerTcp without a secret", () => {
 describe("layerTcp with hosts that are lost, silent or numerous", () => {
   const limits = { silenceTimeoutMillis: 30 }
 
-  it.scopedLive("the connection to a silent member is closed, by the listener and by the dialler", () =>
+  it.live("the connection to a silent member is closed, by the listener and by the dialler", () =>
     Effect.gen(function*() {
       const { network, port } = yield* listener({ limits })
       yield* impostor(port, messages(naming))
@@ -111,7 +111,7 @@ describe("layerTcp with hosts that are lost, silent or numerous", () => {
       yield* counted(dialler, ({ dropped }) => (dropped.silent ?? 0) > 1) // it connects again
     }))
 
-  it.scopedLive("members that send no messages stay connected, also while one of them does not read", () =>
+  it.live("members that send no messages stay connected, also while one of them does not read", () =>
     Effect.gen(function*() {
       const { endpoint, got, here, receiver, there } = yield* two({ limits })
       yield* until(() => endpoint.reachable(b))
@@ -132,7 +132,7 @@ describe("layerTcp with hosts that are lost, silent or numerous", () => {
       )
     }))
 
-  it.scopedLive("silent connections do not prevent members from connecting", () =>
+  it.live("silent connections do not prevent members from connecting", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const there = yield* serviceOf(tcp(b, ports, { ...quick, limits: { maxHandshakes: 4 } }))

@@ -17,20 +17,20 @@ import { impostor, listener, messages, naming, quick, said } from "./tcpSupport.
 const ended = new Uint8Array(headerBytes) // an empty frame ends the connection
 
 describe("layerTcp introductions", () => {
-  it.scopedLive("the messages of a peer that restarts with another Schema are read, and its declaration is kept while it is away", () =>
+  it.live("the messages of a peer that restarts with another Schema are read, and its declaration is kept while it is away", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const got: Array<unknown> = []
       const here = yield* serviceOf(tcp(a, ports, quick))
       const codec = Codec.fromSchema(Schema.Struct({ n: Schema.Int, to: Schema.String }))
       const own = yield* here.join({ node: a, codec, receive: (_from, message) => got.push(message) })
-      const lifetime = <A>(schema: Schema.Schema<A>, message: A) =>
+      const lifetime = <A>(schema: Schema.Codec<A>, message: A) =>
         Effect.gen(function*() {
           const life = yield* Scope.make()
-          const there = yield* Scope.extend(serviceOf(tcp(b, ports, quick)), life)
+          const there = yield* Scope.provide(serviceOf(tcp(b, ports, quick)), life)
           const said = got.length
           const one = { node: b, codec: Codec.fromSchema(schema), receive: () => {} }
-          const endpoint = yield* Scope.extend(there.join(one), life)
+          const endpoint = yield* Scope.provide(there.join(one), life)
           yield* until(() => endpoint.reachable(a))
           endpoint.send(a, message)
           yield* until(() => got.length > said)
@@ -48,12 +48,12 @@ describe("layerTcp introductions", () => {
       assert.isTrue(first !== undefined && second !== undefined && first !== second)
     }))
 
-  it.scopedLive("a Schema that is too long to be sent is compared as a whole", () =>
+  it.live("a Schema that is too long to be sent is compared as a whole", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const options = { ...quick, limits: { maxFrameBytes: 2_000 } }
       const struct = (field: string) =>
-        Codec.fromSchema(Schema.Struct({ [field.repeat(1_000)]: Schema.Int, n: Schema.Int }) as Schema.Schema<object>)
+        Codec.fromSchema(Schema.Struct({ [field.repeat(1_000)]: Schema.Int, n: Schema.Int }) as Schema.Codec<object>)
       const lines: Array<string> = []
       const got: Array<string> = []
       const here = yield* serviceOf(tcp(a, ports, options))
@@ -109,7 +109,7 @@ describe("layerTcp introductions", () => {
     ]
   }
   for (const [name, [sentence, bytes]] of Object.entries(malformed)) {
-    it.scopedLive(`${name} closes the connection and nothing else`, () =>
+    it.live(`${name} closes the connection and nothing else`, () =>
       Effect.gen(function*() {
         const lines: Array<string> = []
         const { network, port } = yield* Effect.provide(listener(), logged(lines))
@@ -132,7 +132,7 @@ describe("layerTcp introductions", () => {
     "a type that is nested too deep": `{"type":${`{"kind":"padded","of":`.repeat(9_000)}1${"}".repeat(9_001)}`
   }
   for (const [name, declaration] of Object.entries(nonsense)) {
-    it.scopedLive(`a declaration that is ${name} makes the node refuse this channel only`, () =>
+    it.live(`a declaration that is ${name} makes the node refuse this channel only`, () =>
       Effect.gen(function*() {
         const lines: Array<string> = []
         const { network, port } = yield* Effect.provide(listener(), logged(lines))

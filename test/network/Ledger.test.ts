@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as Ledger from "../../src/network/internal/channels/counters.js"
 
 describe("what a network logs", () => {
@@ -25,6 +25,6 @@ describe("what a network logs", () => {
       burst()
       assert.deepStrictEqual(lines.slice(1), ["network: unknown-channel (\"locks\")"])
       assert.deepStrictEqual(ledger.snapshot().dropped, { malformed: 3, "unknown-channel": 600 })
-    }).pipe(Effect.provide(Logger.replace(Logger.defaultLogger, logger)))
+    }).pipe(Effect.provide(Logger.layer([logger])))
   })
 })

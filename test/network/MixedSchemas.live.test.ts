@@ -60,10 +60,10 @@ const joined = <M>(network: Network.NetworkService, node: typeof a, codec: Codec
 
 /** Waits until `n` messages were dropped because of their Schema. */
 const incompatible = (network: Network.NetworkService, n: number) =>
-  Effect.repeat(Effect.zipRight(turn, network.stats), { until: ({ dropped }) => (dropped.incompatible ?? 0) >= n })
+  Effect.repeat(Effect.andThen(turn, network.stats), { until: ({ dropped }) => (dropped.incompatible ?? 0) >= n })
 
 describe.each(Object.entries(networks))("nodes with changed Schemas: %s", (_name, pair) => {
-  it.scopedLive("each node reads the messages of the other", () =>
+  it.live("each node reads the messages of the other", () =>
     Effect.gen(function*() {
       const [one, two] = yield* pair
       const old = yield* joined(one, a, before)
@@ -77,7 +77,7 @@ describe.each(Object.entries(networks))("nodes with changed Schemas: %s", (_name
       assert.isUndefined((yield* one.stats).dropped.incompatible)
     }))
 
-  it.scopedLive("a message that would change its meaning is dropped with a log line, and the other channels work", () => {
+  it.live("a message that would change its meaning is dropped with a log line, and the other channels work", () => {
     const lines: Array<string> = []
     return Effect.gen(function*() {
       const [one, two] = yield* pair
@@ -100,13 +100,13 @@ describe.each(Object.entries(networks))("nodes with changed Schemas: %s", (_name
     }).pipe(Effect.provide(logged(lines)))
   })
 
-  it.scopedLive("only the messages that the receiver does not know are lost", () =>
+  it.live("only the messages that the receiver does not know are lost", () =>
     Effect.gen(function*() {
       const [one, two] = yield* pair
       const Add = Schema.TaggedStruct("Add", { n: Schema.Int })
       const Clear = Schema.TaggedStruct("Clear", {})
-      const young = yield* joined(one, a, Codec.fromSchema(Schema.Union(Clear, Add)))
-      const old = yield* joined(two, b, Codec.fromSchema(Schema.Union(Add)))
+      const young = yield* joined(one, a, Codec.fromSchema(Schema.Union([Clear, Add])))
+      const old = yield* joined(two, b, Codec.fromSchema(Schema.Union([Add])))
       yield* until(() => young.endpoint.reachable(b) && old.endpoint.reachable(a))
       young.endpoint.send(b, { _tag: "Add", n: 1 })
       young.endpoint.send(b, { _tag: "Clear" })
@@ -116,7 +116,7 @@ describe.each(Object.entries(networks))("nodes with changed Schemas: %s", (_name
       assert.strictEqual((yield* two.stats).dropped.incompatible, 1)
     }))
 
-  it.scopedLive("each node knows the Schemas of the other before the first message, also for channels that it joins later", () =>
+  it.live("each node knows the Schemas of the other before the first message, also for channels that it joins later", () =>
     Effect.gen(function*() {
       const [one, two] = yield* pair
       const old = yield* joined(one, a, before)
@@ -140,12 +140,12 @@ describe.each(Object.entries(networks))("nodes with changed Schemas: %s", (_name
       assert.deepStrictEqual(there.endpoint.peer!(a), speech(after))
     }))
 
-  it.scopedLive("a node that joins again with another Schema is compared again", () =>
+  it.live("a node that joins again with another Schema is compared again", () =>
     Effect.gen(function*() {
       const [one, two] = yield* pair
       const receiver = yield* joined(two, b, after)
       const life = yield* Scope.make()
-      const wrong = yield* Scope.extend(joined(one, a, other), life)
+      const wrong = yield* Scope.provide(joined(one, a, other), life)
       yield* until(() => wrong.endpoint.reachable(b))
       wrong.endpoint.send(b, { amount: "1", cents: 1 })
       yield* incompatible(two, 1)

@@ -39,7 +39,7 @@ const hosts = (names: Map<string, string>) =>
       })
   )
 
-it.scopedLive("a host name is resolved at each connection attempt, so a member that has moved is found", () =>
+it.live("a host name is resolved at each connection attempt, so a member that has moved is found", () =>
   Effect.gen(function*() {
     const names = new Map<string, string>()
     const { asked } = yield* hosts(names)
@@ -55,11 +55,11 @@ it.scopedLive("a host name is resolved at each connection attempt, so a member t
       const got: Array<string> = []
       // it does not connect by itself, so it can only be found by its name
       const listen = { host: address, port: ports.b }
-      const there = yield* Scope.extend(
+      const there = yield* Scope.provide(
         serviceOf(tcp(b, ports, { ...quick, listen, peers: { b: listen }, meetsStrangers: true })),
         scope
       )
-      yield* Scope.extend(there.join({ node: b, codec: text, receive: (_from, message) => got.push(message) }), scope)
+      yield* Scope.provide(there.join({ node: b, codec: text, receive: (_from, message) => got.push(message) }), scope)
       names.set("b.members.test", address)
       yield* until(() => endpoint.reachable(b))
       endpoint.send(b, address)
@@ -70,7 +70,7 @@ it.scopedLive("a host name is resolved at each connection attempt, so a member t
     }
   }))
 
-it.scopedLive("new connections use the new certificates, on both sides", () =>
+it.live("new connections use the new certificates, on both sides", () =>
   Effect.gen(function*() {
     const ports = { a: yield* freePort, b: yield* freePort }
     const good = { ...member, ca: authority }
@@ -81,7 +81,7 @@ it.scopedLive("new connections use the new certificates, on both sides", () =>
     const got: Array<string> = []
     const one = yield* here.join({ node: a, codec: text, receive: (_from, message) => got.push(message) })
     const other = yield* there.join({ node: b, codec: text, receive: (_from, message) => got.push(message) })
-    yield* Effect.repeat(Effect.zipRight(turn, here.stats), { until: ({ dropped }) => (dropped.untrusted ?? 0) > 1 })
+    yield* Effect.repeat(Effect.andThen(turn, here.stats), { until: ({ dropped }) => (dropped.untrusted ?? 0) > 1 })
     assert.isFalse(one.reachable(b) || other.reachable(a))
     yield* Queue.offer(renewed, { ...good, cert: "not a certificate" }) // refused; the next is accepted
     yield* Queue.offer(renewed, good)

@@ -29,7 +29,7 @@ const errorOf = (url: string, options: Partial<NatsOptions> = {}) =>
   }))
 
 describe("layerNats", () => {
-  it.scopedLive("a start fails with the reason, and without the password", () =>
+  it.live("a start fails with the reason, and without the password", () =>
     Effect.gen(function*() {
       const { port, url } = yield* natsServer("--user", "me", "--pass", "right")
       const away = `nats://127.0.0.1:${yield* freePort}`
@@ -46,7 +46,7 @@ describe("layerNats", () => {
       yield* Effect.scoped(serviceOf(nats(a, url, { login: { ...login, password: "right" } })))
     }))
 
-  it.scopedLive("a user with the permission for the subjects of one cluster joins only that one, over TLS", () =>
+  it.live("a user with the permission for the subjects of one cluster joins only that one, over TLS", () =>
     Effect.gen(function*() {
       const { port } = yield* configured(
         `tls { cert_file: "FOLDER/cert", key_file: "FOLDER/key" }
@@ -70,7 +70,7 @@ describe("layerNats", () => {
       yield* until(() => endpoint.reachable(b))
     }))
 
-  it.scopedLive("names may contain dots, wildcards, spaces and letters of any script", () =>
+  it.live("names may contain dots, wildcards, spaces and letters of any script", () =>
     Effect.gen(function*() {
       const { url } = yield* natsServer()
       const names = ["x.y", "x.*", ">", "two words", "节点 ✓", "%", "界".repeat(255)].map(NodeId.make)
@@ -98,7 +98,7 @@ describe("layerNats", () => {
       assert.sameMembers(got, expected)
     }))
 
-  it.scopedLive("a message above the server's maximum payload is split, and one above the network's limit is dropped with a warning", () =>
+  it.live("a message above the server's maximum payload is split, and one above the network's limit is dropped with a warning", () =>
     Effect.gen(function*() {
       const { url } = yield* configured("max_payload: 1024")
       const lines: Array<string> = []
@@ -121,7 +121,7 @@ describe("layerNats", () => {
       assert.strictEqual((yield* errorOf(small.url)).reason, "payload")
     }))
 
-  it.scopedLive("messages for a peer that does not read are refused beyond the limit, and the others arrive in order", () =>
+  it.live("messages for a peer that does not read are refused beyond the limit, and the others arrive in order", () =>
     Effect.gen(function*() {
       const { url } = yield* natsServer()
       const one = yield* serviceOf(nats(a, url, { limits: { maxBufferedBytes: 1_000_000 } }))
@@ -141,7 +141,7 @@ describe("layerNats", () => {
       assert.deepStrictEqual(got, Array.from({ length: sent }, (_, i) => i))
     }))
 
-  it.scopedLive("the network recovers after the server was killed and restarted", () =>
+  it.live("the network recovers after the server was killed and restarted", () =>
     Effect.gen(function*() {
       const { kill, start, url } = yield* natsServer()
       const got: Array<number> = []
@@ -163,16 +163,16 @@ describe("layerNats", () => {
       assert.deepStrictEqual(got, [...new Set(got)].sort((x, y) => x - y))
     }))
 
-  it.scopedLive("a peer is unreachable as soon as it leaves or loses its connection to the server", () =>
+  it.live("a peer is unreachable as soon as it leaves or loses its connection to the server", () =>
     Effect.gen(function*() {
       const { port, url } = yield* natsServer()
       const peers = ["a", "b", "c"]
       const one = yield* serviceOf(nats(a, url, { peers, limits: noPulse }))
       const endpoint = yield* one.join({ node: a, codec: text, receive: () => {} })
       const life = yield* Scope.make()
-      yield* Scope.extend(serviceOf(nats(b, url, { peers, limits: noPulse })), life)
+      yield* Scope.provide(serviceOf(nats(b, url, { peers, limits: noPulse })), life)
       const line = yield* Scope.make()
-      const proxy = yield* Scope.extend(proxyTo(port), line)
+      const proxy = yield* Scope.provide(proxyTo(port), line)
       yield* serviceOf(nats(c, `nats://127.0.0.1:${proxy.port}`, { peers, limits: noPulse }))
       yield* until(() => endpoint.reachable(b) && endpoint.reachable(c))
       yield* Scope.close(life, Exit.void)
@@ -185,7 +185,7 @@ describe("layerNats", () => {
       })
     }))
 
-  it.scopedLive("a node that knows one member meets the others", () =>
+  it.live("a node that knows one member meets the others", () =>
     Effect.gen(function*() {
       const { url } = yield* natsServer()
       const join = (node: NodeId.NodeId, ...peers: ReadonlyArray<string>) =>
@@ -199,7 +199,7 @@ describe("layerNats", () => {
       yield* until(() => first.reachable(b) && second.reachable(c) && third.reachable(b))
     }))
 
-  it.scopedLive("distributed locks work over it", () =>
+  it.live("distributed locks work over it", () =>
     Effect.gen(function*() {
       const { url } = yield* natsServer()
       const nodes = ["a", "b", "c"]

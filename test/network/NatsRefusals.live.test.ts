@@ -16,7 +16,7 @@ describe("a NATS server that refuses for a while", () => {
       "messages": users(`password: pw, permissions: { publish: "other.>", subscribe: "synod.>" }`)
     })
   ) {
-    it.scopedLive(`messages arrive again, in order, after it has refused ${what}`, () => {
+    it.live(`messages arrive again, in order, after it has refused ${what}`, () => {
       const lines: Array<string> = []
       return Effect.gen(function*() {
         const { reconfigure, url } = yield* configured(allowed)

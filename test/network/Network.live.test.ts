@@ -23,13 +23,13 @@ const memory = (options: Network.MemoryOptions = {}) =>
 const overTcp: Pair = (first) =>
   Effect.gen(function*() {
     const ports = { a: yield* freePort, b: yield* freePort }
-    return [yield* Scope.extend(serviceOf(tcp(a, ports)), first), yield* serviceOf(tcp(b, ports))] as const
+    return [yield* Scope.provide(serviceOf(tcp(a, ports)), first), yield* serviceOf(tcp(b, ports))] as const
   })
 
 const overNats: Pair = (first) =>
   Effect.gen(function*() {
     const { url } = yield* natsServer()
-    return [yield* Scope.extend(serviceOf(nats(a, url)), first), yield* serviceOf(nats(b, url))] as const
+    return [yield* Scope.provide(serviceOf(nats(a, url)), first), yield* serviceOf(nats(b, url))] as const
   })
 
 const hasPostgres = binaries() !== undefined
@@ -46,7 +46,7 @@ const overPostgres: Pair = (first) =>
         PostgresNetwork.layer({ cluster: "test", secret: "secret-0123456789abcdef", node, peers: ["a", "b"] }),
         Layer.orDie(postgresClient(database))
       ))
-    return yield* Effect.all([Scope.extend(network(a), first), network(b)], { concurrency: 2 })
+    return yield* Effect.all([Scope.provide(network(a), first), network(b)], { concurrency: 2 })
   })
 
 const decorated = (pair: Pair): Pair => (scope) =>
@@ -68,10 +68,10 @@ const networks: Record<string, Pair> = {
 }
 
 describe.each(Object.entries(networks))("Network laws: %s", (name, pairIn) => {
-  const pair = Effect.scopeWith(pairIn)
+  const pair = Effect.flatMap(Effect.scope, pairIn)
   const isSocket = name.startsWith("tcp")
 
-  it.scopedLive("messages between two nodes on one channel arrive in order and at most once, with their sender", () =>
+  it.live("messages between two nodes on one channel arrive in order and at most once, with their sender", () =>
     Effect.gen(function*() {
       const [one, two] = yield* pair
       const got: Array<string> = []
@@ -95,7 +95,7 @@ describe.each(Object.entries(networks))("Network laws: %s", (name, pairIn) => {
       assert.deepStrictEqual([...senders], [a])
     }))
 
-  it.scopedLive("a sender that waits while the network is busy loses nothing", () =>
+  it.live("a sender that waits while the network is busy loses nothing", () =>
     Effect.gen(function*() {
       const [one, two] = yield* pair
       let received = 0
@@ -119,20 +119,20 @@ describe.each(Object.entries(networks))("Network laws: %s", (name, pairIn) => {
       assert.isTrue(isSocket || waits > 0) // the operating system may take all
     }))
 
-  it.scopedLive("messages that were sent before the network closed arrive", () =>
+  it.live("messages that were sent before the network closed arrive", () =>
     Effect.gen(function*() {
       const senders = yield* Scope.make()
       const [one, two] = yield* pairIn(senders)
       let received = 0
       yield* two.join({ node: b, codec: text, receive: () => received++ })
-      const endpoint = yield* Scope.extend(one.join({ node: a, codec: text, receive: () => {} }), senders)
+      const endpoint = yield* Scope.provide(one.join({ node: a, codec: text, receive: () => {} }), senders)
       yield* until(() => endpoint.reachable(b))
       for (let i = 0; i < 300; i++) endpoint.send(b, "x".repeat(isSocket ? 40_000 : 5_000))
       yield* Scope.close(senders, Exit.void)
       yield* until(() => received === 300)
     }))
 
-  it.scopedLive("a message arrives only on its own channel", () =>
+  it.live("a message arrives only on its own channel", () =>
     Effect.gen(function*() {
       const [one, two] = yield* pair
       const got: Array<string> = []
@@ -148,7 +148,7 @@ describe.each(Object.entries(networks))("Network laws: %s", (name, pairIn) => {
       assert.deepStrictEqual(got, ["x1", "y2"])
     }))
 
-  it.scopedLive("a message of a node to itself arrives after `send` has returned", () =>
+  it.live("a message of a node to itself arrives after `send` has returned", () =>
     Effect.gen(function*() {
       const [one] = yield* pair
       const got: Array<string> = []
@@ -159,7 +159,7 @@ describe.each(Object.entries(networks))("Network laws: %s", (name, pairIn) => {
       assert.deepStrictEqual(got, ["me"])
     }))
 
-  it.scopedLive("a message to an unknown node is counted, and does not throw", () =>
+  it.live("a message to an unknown node is counted, and does not throw", () =>
     Effect.gen(function*() {
       const [one] = yield* pair
       const endpoint = yield* one.join({ node: a, codec: text, receive: () => {} })
@@ -168,7 +168,7 @@ describe.each(Object.entries(networks))("Network laws: %s", (name, pairIn) => {
       assert.strictEqual((yield* one.stats).dropped.unreachable, 1)
     }))
 
-  it.scopedLive("a receiver that throws loses only this message", () =>
+  it.live("a receiver that throws loses only this message", () =>
     Effect.gen(function*() {
       const [one, two] = yield* pair
       const got: Array<string> = []
@@ -188,7 +188,7 @@ describe.each(Object.entries(networks))("Network laws: %s", (name, pairIn) => {
       assert.strictEqual((yield* two.stats).dropped["receiver-failed"], 1)
     }))
 
-  it.scopedLive("a paused endpoint receives nothing; after `resume` it receives all messages in order", () =>
+  it.live("a paused endpoint receives nothing; after `resume` it receives all messages in order", () =>
     Effect.gen(function*() {
       const [one, two] = yield* pair
       const got: Array<string> = []
@@ -204,12 +204,12 @@ describe.each(Object.entries(networks))("Network laws: %s", (name, pairIn) => {
       assert.deepStrictEqual(got, Array.from({ length: 500 }, (_, i) => String(i)))
     }))
 
-  it.scopedLive("an id and a channel are in use until their Scope closes, and then receive nothing", () =>
+  it.live("an id and a channel are in use until their Scope closes, and then receive nothing", () =>
     Effect.gen(function*() {
       const [one] = yield* pair
       const scope = yield* Scope.make()
       const options = { node: a, codec: text, receive: () => {} }
-      const endpoint = yield* one.join(options).pipe(Scope.extend(scope))
+      const endpoint = yield* one.join(options).pipe(Scope.provide(scope))
       const taken = yield* Effect.flip(one.join(options))
       assert.instanceOf(taken, Network.NetworkJoinError)
       assert.strictEqual(taken.reason, "taken")
@@ -222,7 +222,7 @@ describe.each(Object.entries(networks))("Network laws: %s", (name, pairIn) => {
 })
 
 describe("Network.layerMemory", () => {
-  it.scoped("an endpoint's queue is bounded", () =>
+  it.effect("an endpoint's queue is bounded", () =>
     Effect.gen(function*() {
       const [network] = yield* memory({ capacity: 10 })
       const got: Array<string> = []
@@ -234,7 +234,7 @@ describe("Network.layerMemory", () => {
       assert.strictEqual((yield* network.stats).dropped["buffer-full"], 5)
     }))
 
-  it.scoped("does not encode messages by default; with `serialise` it does, and counts their bytes", () =>
+  it.effect("does not encode messages by default; with `serialise` it does, and counts their bytes", () =>
     Effect.gen(function*() {
       for (const serialise of [false, true]) {
         const [network] = yield* memory({ serialise })
@@ -250,7 +250,7 @@ describe("Network.layerMemory", () => {
       }
     }))
 
-  it.scopedLive("two endpoints that answer each other forever do not starve a timer", () =>
+  it.live("two endpoints that answer each other forever do not starve a timer", () =>
     Effect.gen(function*() {
       const [network] = yield* memory()
       let isOver = false
@@ -265,7 +265,7 @@ describe("Network.layerMemory", () => {
         receive: (from, message) => isOver || ping.send(from, message)
       })
       ping.send(b, "ball")
-      yield* Effect.async<void>((resume) => {
+      yield* Effect.callback<void>((resume) => {
         setTimeout(() => resume(Effect.void), 5)
       })
       isOver = true

@@ -31,14 +31,14 @@ const refusing = (port: number) =>
       socket.once("data", () => socket.end(refusal, () => seen.refused++))
     })
     yield* Effect.acquireRelease(
-      Effect.async<void>((resume) => void server.listen(at(port), () => resume(Effect.void))),
-      () => Effect.async<void>((resume) => void server.close(() => resume(Effect.void)))
+      Effect.callback<void>((resume) => void server.listen(at(port), () => resume(Effect.void))),
+      () => Effect.callback<void>((resume) => void server.close(() => resume(Effect.void)))
     )
     return seen
   })
 
 describe("a node of another version", () => {
-  it.scopedLive("is refused when it dials, and is named once if it knows the secret", () =>
+  it.live("is refused when it dials, and is named once if it knows the secret", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
       const { network, port } = yield* Effect.provide(listener(), logged(lines))
@@ -52,12 +52,12 @@ describe("a node of another version", () => {
       ])
     }))
 
-  it.scopedLive("is logged once and is the first problem of the node that dials it, until it has been replaced", () =>
+  it.live("is logged once and is the first problem of the node that dials it, until it has been replaced", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const lines: Array<string> = []
       const life = yield* Scope.make()
-      const seen = yield* Scope.extend(refusing(ports.b), life)
+      const seen = yield* Scope.provide(refusing(ports.b), life)
       const network = yield* Effect.provide(serviceOf(tcp(a, ports, quick)), logged(lines))
       const endpoint = yield* network.join({ node: a, codec: text, receive: () => {} })
       // without a folder, the node touches nothing

@@ -12,7 +12,7 @@ import { a, at, b, c, freePort, serviceOf, tcp, text, until } from "./support.js
 import { impostorListener } from "./tcpSupport.js"
 
 describe("layerTcp after an outage", () => {
-  it.scopedLive("a broken link is detected, and works again soon after its repair, even if messages were lost meanwhile", () =>
+  it.live("a broken link is detected, and works again soon after its repair, even if messages were lost meanwhile", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const [toA, toB] = [yield* proxyTo(ports.a), yield* proxyTo(ports.b)]
@@ -39,7 +39,7 @@ describe("layerTcp after an outage", () => {
       assert.isUndefined((yield* here.stats).dropped["handshake-timeout"])
     }))
 
-  it.scopedLive("a peer that connects is called back immediately, without the remaining delay", () =>
+  it.live("a peer that connects is called back immediately, without the remaining delay", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       let hasHungUp = false
@@ -47,7 +47,7 @@ describe("layerTcp after an outage", () => {
         socket.destroy()
         server.close(() => (hasHungUp = true))
       })
-      yield* Effect.async<void>((resume) => {
+      yield* Effect.callback<void>((resume) => {
         server.listen(at(ports.b), () => resume(Effect.void))
       })
       const here = yield* serviceOf(tcp(a, ports, { reconnect: Schedule.spaced("1 hour") }))
@@ -57,7 +57,7 @@ describe("layerTcp after an outage", () => {
       yield* until(() => endpoint.reachable(b))
     }))
 
-  it.scopedLive("a peer that has not sent its heartbeat interval yet may be silent for longer", () =>
+  it.live("a peer that has not sent its heartbeat interval yet may be silent for longer", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort, c: yield* freePort }
       const toC = yield* proxyTo(ports.c)

@@ -41,7 +41,7 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
         Layer.provide(Layer.orDie(postgresClient(server)))
       )
 
-  it.scopedLive("a large message is split, and the network recovers after the server was killed and restarted", () =>
+  it.live("a large message is split, and the network recovers after the server was killed and restarted", () =>
     Effect.gen(function*() {
       const one = yield* serviceOf(network(a))
       const two = yield* serviceOf(network(b))
@@ -62,7 +62,7 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
     }))
 
   // the first connection is that of the pool
-  it.scopedLive("a node listens again if the server ends its connection together with the login", () =>
+  it.live("a node listens again if the server ends its connection together with the login", () =>
     Effect.gen(function*() {
       const uncaught: Array<Error> = []
       const note = (error: Error) => void uncaught.push(error)
@@ -75,7 +75,7 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
       expect(uncaught).toEqual([])
     }))
 
-  it.scopedLive("nodes of another cluster are unreachable, and an empty secret is refused", () =>
+  it.live("nodes of another cluster are unreachable, and an empty secret is refused", () =>
     Effect.gen(function*() {
       yield* serviceOf(network(b, { cluster: "another" }))
       yield* serviceOf(network(c))
@@ -89,7 +89,7 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
       expect(refused).toMatchObject({ _tag: "BrokerError", reason: "options" })
     }))
 
-  it.scopedLive("a start fails with the reason of the server", () =>
+  it.live("a start fails with the reason of the server", () =>
     Effect.gen(function*() {
       const { host, port } = server
       const setUp = "CREATE ROLE mute LOGIN; REVOKE EXECUTE ON FUNCTION pg_notify FROM PUBLIC"
@@ -102,7 +102,7 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
       })
     }))
 
-  it.scopedLive("a node listens with the user and the password of its client", () =>
+  it.live("a node listens with the user and the password of its client", () =>
     Effect.gen(function*() {
       const sql = Context.get(yield* Layer.build(postgresClient(server)), PgClient.PgClient)
       yield* sql.unsafe("CREATE ROLE guarded LOGIN SUPERUSER PASSWORD 'p@ss'")
@@ -124,7 +124,7 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
       expect(yield* sql.unsafe(listeners)).toHaveLength(1)
     }))
 
-  it.scopedLive("distributed locks work over it", () =>
+  it.live("distributed locks work over it", () =>
     Effect.gen(function*() {
       const nodes = ["a", "b", "c"]
       const locks = yield* Effect.forEach(nodes, (node) =>

@@ -1,6 +1,5 @@
 /** After a command a state is what a restart would read, or the command fails. */
 import { describe, expect, it } from "@effect/vitest"
-import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
@@ -12,16 +11,17 @@ import * as Prng from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
 import { conform, misfitIn } from "../../src/network/codec/conformance/conformance.js"
 import { nothing, Walk } from "../../src/network/codec/conformance/Walk.js"
+import * as OldSchema from "../old/Schema.js"
 
-const { Int, Struct } = Schema
+const { Int } = Schema
 
 const kept = <A>(codec: Codec.Codec<A>, value: A, before: A | typeof nothing = nothing): A =>
   conform(codec, value, before, new Walk("state"))
 
 const reloaded = <A>(codec: Codec.Codec<A>, value: A): A => Codec.decodeSync(codec, Codec.encodeSync(codec, value))
 
-const Key = Schema.Data(Struct({ a: Int, b: Int }))
-const maps = Codec.fromSchema(Schema.HashMap({ key: Key, value: Int }))
+const Key = OldSchema.Data(Schema.Struct({ a: Int, b: Int }))
+const maps = Codec.fromSchema(Schema.HashMap(Key, Int))
 const sets = Codec.fromSchema(Schema.HashSet(Key))
 
 describe("a state after a command", () => {
@@ -31,7 +31,7 @@ describe("a state after a command", () => {
       let [state, failures] = [empty, 0]
       for (let step = 0; step < 200; step++) {
         const [a, b] = [random.below(6), random.below(6)]
-        const next = add(state, Data.struct([{ a, b }, { b, a }, { a, b, z: step }][random.below(3)]!) as never)
+        const next = add(state, ([{ a, b }, { b, a }, { a, b, z: step }][random.below(3)]!) as never)
         if (misfitIn(codec, next, state) !== undefined) failures++
         else {
           state = kept(codec, next, state)
@@ -48,23 +48,23 @@ describe("a state after a command", () => {
   })
 
   it("two keys that become one fail the command", () => {
-    const all = HashMap.make([Data.struct({ a: 1, b: 1, z: 1 }), 1], [Data.struct({ a: 1, b: 1, z: 2 }), 2])
+    const all = HashMap.make([{ a: 1, b: 1, z: 1 }, 1], [{ a: 1, b: 1, z: 2 }, 2])
     expect(misfitIn(maps, all, nothing)).toBe("state: two keys are equal after they are stored")
   })
 
   // Effect 4 has no SortedSet
   it.skipIf("forkChild" in Effect)("a SortedSet gets the order of its Schema", () => {
-    const codec = Codec.fromSchema(Schema.SortedSet(Int, Order.number))
-    const one = kept(codec, SortedSet.fromIterable(Array.of(1), Order.reverse(Order.number)))
+    const codec = Codec.fromSchema(Schema.SortedSet(Int, Order.Number))
+    const one = kept(codec, SortedSet.fromIterable(Array.of(1), Order.flip(Order.Number)))
     expect([...SortedSet.add(one, 2)]).toEqual([1, 2])
     expect(kept(codec, one)).toBe(one)
-    const byParity = Codec.fromSchema(Schema.SortedSet(Int, Order.mapInput(Order.number, (n: number) => n % 2)))
-    const ties = kept(byParity, SortedSet.fromIterable(Array.of(1, 2, 3, 4, 5), Order.number))
+    const byParity = Codec.fromSchema(Schema.SortedSet(Int, Order.mapInput(Order.Number, (n: number) => n % 2)))
+    const ties = kept(byParity, SortedSet.fromIterable(Array.of(1, 2, 3, 4, 5), Order.Number))
     expect([[...ties], [...reloaded(byParity, ties)]]).toEqual([[2, 4, 1, 3, 5], [2, 4, 1, 3, 5]])
   })
 
   it("a part of a combination conforms also if it is the whole value", () => {
-    const Item = Struct({ a: Int })
+    const Item = Schema.Struct({ a: Int })
     const item = { a: 1, password: 2 }
     const map = Codec.combine(
       [Codec.fromSchema(Int), Codec.persistentMap(Codec.fromSchema(Item))],
@@ -73,7 +73,7 @@ describe("a state after a command", () => {
     )
     expect(kept(map, PersistentMap.from([["k", item]])).get("k")).toEqual({ a: 1 })
     const record = Codec.combine<{ item: typeof Item.Type; n: number }, [{ readonly item: typeof Item.Type }, number]>(
-      [Codec.fromSchema(Struct({ item: Item })), Codec.fromSchema(Int)],
+      [Codec.fromSchema(Schema.Struct({ item: Item })), Codec.fromSchema(Int)],
       (all) => [all, all.n],
       ({ item }, n) => ({ item, n })
     )

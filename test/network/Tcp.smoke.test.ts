@@ -45,7 +45,7 @@ describe("law 53: layerTcp handshake", () => {
     "a frame damaged on its way": ["corrupted", [damaged(frame(hello({})))]]
   }
   for (const [name, [reason, writes]] of Object.entries(abuses)) {
-    it.scopedLive(`${name} is counted as ${reason}, and the connection is closed`, () =>
+    it.live(`${name} is counted as ${reason}, and the connection is closed`, () =>
       Effect.gen(function*() {
         const { network, port } = yield* listener()
         yield* raw(port, ...writes)
@@ -56,7 +56,7 @@ describe("law 53: layerTcp handshake", () => {
       }))
   }
 
-  it.scopedLive("the connection of a silent peer is closed after the time limit", () =>
+  it.live("the connection of a silent peer is closed after the time limit", () =>
     Effect.gen(function*() {
       const { network, port } = yield* listener({ limits: { handshakeTimeoutMillis: 20 } })
       yield* raw(port)
@@ -64,7 +64,7 @@ describe("law 53: layerTcp handshake", () => {
       assert.isAtLeast((yield* network.stats).dropped["handshake-timeout"] ?? 0, 1)
     }))
 
-  it.scopedLive("a dialler does not trust a listener that does not know the secret", () =>
+  it.live("a dialler does not trust a listener that does not know the secret", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const one = yield* serviceOf(tcp(a, ports, quick))
@@ -117,7 +117,7 @@ describe("law 53: layerTcp frames", () => {
     "a channel name with bytes behind it": ["malformed", messages(Uint8Array.of(...naming, 0))]
   }
   for (const [name, [reason, bytes]] of Object.entries(sessions)) {
-    it.scopedLive(`${name} from an authenticated peer closes only its connection`, () =>
+    it.live(`${name} from an authenticated peer closes only its connection`, () =>
       Effect.gen(function*() {
         const { network, port } = yield* listener()
         yield* impostor(port, bytes)
@@ -131,7 +131,7 @@ describe("law 53: layerTcp frames", () => {
     "a codec of the user that throws": { encode: text.encode, decode: () => fail("not a CodecError") }
   }
   for (const [name, codec] of Object.entries(closing)) {
-    it.scopedLive(`${name} closes the connection: earlier messages are delivered, and later ones are not`, () =>
+    it.live(`${name} closes the connection: earlier messages are delivered, and later ones are not`, () =>
       Effect.gen(function*() {
         const { network, port } = yield* listener()
         const got: Array<string> = []
@@ -152,7 +152,7 @@ describe("law 53: layerTcp frames", () => {
       }))
   }
 
-  it.scopedLive("a message for a channel without an endpoint is counted, and the connection stays", () =>
+  it.live("a message for a channel without an endpoint is counted, and the connection stays", () =>
     Effect.gen(function*() {
       const { network, port } = yield* listener()
       const got: Array<string> = []
@@ -167,7 +167,7 @@ describe("law 53: layerTcp frames", () => {
       assert.deepInclude((yield* network.stats).dropped, { "unknown-channel": 1, malformed: 1 })
     }))
 
-  it.scopedLive("messages larger than a buffer and larger than a frame: the first arrives, the second is counted", () =>
+  it.live("messages larger than a buffer and larger than a frame: the first arrives, the second is counted", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const one = yield* serviceOf(tcp(a, ports, { ...quick, limits: { maxFrameBytes: 1_000_000 } }))
@@ -182,7 +182,7 @@ describe("law 53: layerTcp frames", () => {
       assert.strictEqual((yield* one.stats).dropped.oversized, 1)
     }))
 
-  it.scopedLive("messages of one turn that exceed a frame together are sent in several frames, in order", () =>
+  it.live("messages of one turn that exceed a frame together are sent in several frames, in order", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const limits = { maxFrameBytes: 1_000 }
@@ -199,7 +199,7 @@ describe("law 53: layerTcp frames", () => {
       assert.deepStrictEqual([(yield* one.stats).dropped, (yield* two.stats).dropped], [{}, {}])
     }))
 
-  it.scopedLive("the buffer for a peer that does not read is bounded by bytes", () =>
+  it.live("the buffer for a peer that does not read is bounded by bytes", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const limits = { maxBufferedBytes: 1_000_000 }
@@ -215,7 +215,7 @@ describe("law 53: layerTcp frames", () => {
       assert.isAbove(dropped["buffer-full"] ?? 0, 200)
     }))
 
-  it.scopedLive("small flushes that wait for a slow reader keep their bytes", () =>
+  it.live("small flushes that wait for a slow reader keep their bytes", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const one = yield* serviceOf(tcp(a, ports, quick))
@@ -237,7 +237,7 @@ describe("law 53: layerTcp frames", () => {
 })
 
 describe("layerTcp log", () => {
-  it.scopedLive("failed handshakes are logged once for each peer and reason", () =>
+  it.live("failed handshakes are logged once for each peer and reason", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
       const { port } = yield* Effect.provide(listener(), logged(lines))
@@ -255,7 +255,7 @@ describe("layerTcp log", () => {
       ])
     }))
 
-  it.scopedLive("a connection that means another node is logged with its likely cause", () =>
+  it.live("a connection that means another node is logged with its likely cause", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
       const { port } = yield* Effect.provide(listener(), logged(lines))
@@ -263,7 +263,7 @@ describe("layerTcp log", () => {
       assert.match(lines.join(), /network: unknown-peer .*expected another node.*harmless in a deploy/)
     }))
 
-  it.scopedLive("undecodable messages of a peer are logged in one line, with the error and its position", () =>
+  it.live("undecodable messages of a peer are logged in one line, with the error and its position", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
       const { network, port } = yield* Effect.provide(listener(), logged(lines))
@@ -275,7 +275,7 @@ describe("layerTcp log", () => {
       ])
     }))
 
-  it.scopedLive("messages that are lost without a connection, or with a full buffer, are counted and not logged", () =>
+  it.live("messages that are lost without a connection, or with a full buffer, are counted and not logged", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
       const { network } = yield* Effect.provide(listener(), logged(lines))

@@ -12,7 +12,7 @@ import { hello, impostor, impostorListener, listener, messages, naming, raw } fr
 
 /** Sockets, listeners and timers that are open. */
 const handles = Effect.map(
-  Effect.repeatN(turn, 10),
+  Effect.repeat(turn, { times: 10 }),
   () => process.getActiveResourcesInfo().filter((kind) => kind.startsWith("TCP") || kind === "Timeout").toSorted()
 )
 
@@ -20,7 +20,7 @@ const handles = Effect.map(
 const noMoreThan = (open: ReadonlyArray<string>) =>
   Effect.repeat(handles, { until: ({ length }) => length <= open.length })
 
-it.scopedLive("1,000 short connections in each direction leave no socket and no timer behind", () =>
+it.live("1,000 short connections in each direction leave no socket and no timer behind", () =>
   Effect.gen(function*() {
     const { network, port } = yield* listener()
     // the network begins to dial with its first endpoint, and the timer for that belongs to the handles before
@@ -46,7 +46,7 @@ it.scopedLive("1,000 short connections in each direction leave no socket and no 
     })
     const listening = yield* handles
     const scope = yield* Scope.make()
-    yield* Scope.extend(serviceOf(tcp(a, ports, { reconnect: Schedule.forever })), scope)
+    yield* Scope.provide(serviceOf(tcp(a, ports, { reconnect: Schedule.forever })), scope)
     yield* Effect.repeat(turn, { until: () => dialled >= 1_000 })
     assert.isAtMost((yield* handles).length, listening.length + 5) // the listener and one connection, with both ends in this thread
     yield* Scope.close(scope, Exit.void)

@@ -6,7 +6,7 @@ import * as Queue from "effect/Queue"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import type * as Net from "node:net"
 import type { NodeId } from "../../src/core/NodeId.js"
 import { frame, FrameParser } from "../../src/network/internal/tcp/frame.js"
@@ -16,7 +16,7 @@ import { a, at, b, c, freePort, serviceOf, tcp, text, turn, until } from "./supp
 import { createServer, identity, listener, quick } from "./tcpSupport.js"
 
 describe("the lifetime of layerTcp", () => {
-  it.scopedLive("a port in use is a typed error that names host and port", () =>
+  it.live("a port in use is a typed error that names host and port", () =>
     Effect.gen(function*() {
       const { port } = yield* listener()
       const error = yield* Effect.flip(serviceOf(tcp(a, { a: port })))
@@ -24,31 +24,31 @@ describe("the lifetime of layerTcp", () => {
       assert.strictEqual(error.message, `cannot listen on 127.0.0.1:${port}: EADDRINUSE`)
     }))
 
-  it.scopedLive("a network hosts its own node only", () =>
+  it.live("a network hosts its own node only", () =>
     Effect.gen(function*() {
       const { network } = yield* listener()
       const error = yield* Effect.flip(network.join({ node: c, codec: text, receive: () => {} }))
       assert.strictEqual(error.reason, "not-hosted")
     }))
 
-  it.scopedLive("port 0 takes a free port, and reports it", () =>
+  it.live("port 0 takes a free port, and reports it", () =>
     Effect.gen(function*() {
       let bound = 0
       yield* serviceOf(tcp(a, { a: 0 }, { onListen: ({ port }) => (bound = port) }))
       assert.isAbove(bound, 0)
     }))
 
-  it.scopedLive("a dialler reconnects after the listener restarted, and messages arrive again", () =>
+  it.live("a dialler reconnects after the listener restarted, and messages arrive again", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const one = yield* serviceOf(tcp(a, ports, quick))
       const endpoint = yield* one.join({ node: a, codec: text, receive: () => {} })
       for (const life of ["first", "second", "third"]) {
         const scope = yield* Scope.make()
-        const two = yield* serviceOf(tcp(b, ports, quick)).pipe(Scope.extend(scope))
+        const two = yield* serviceOf(tcp(b, ports, quick)).pipe(Scope.provide(scope))
         const got: Array<string> = []
         yield* two.join({ node: b, codec: text, receive: (_from, message) => got.push(message) }).pipe(
-          Scope.extend(scope)
+          Scope.provide(scope)
         )
         yield* until(() => endpoint.reachable(b))
         endpoint.send(b, life)
@@ -59,7 +59,7 @@ describe("the lifetime of layerTcp", () => {
       }
     }))
 
-  it.scopedLive("a peer that becomes known later is connected in both directions, also after its address changed", () =>
+  it.live("a peer that becomes known later is connected in both directions, also after its address changed", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const later = yield* Queue.unbounded<readonly [NodeId, Network.Address]>()
@@ -68,8 +68,8 @@ describe("the lifetime of layerTcp", () => {
       const endpoint = yield* one.join({ node: a, codec: text, receive: (_from, message) => heard.push(message) })
       for (const port of [ports.b, yield* freePort]) {
         const scope = yield* Scope.make()
-        const two = yield* Scope.extend(serviceOf(tcp(b, { a: ports.a, b: port }, quick)), scope)
-        const other = yield* Scope.extend(two.join({ node: b, codec: text, receive: () => {} }), scope)
+        const two = yield* Scope.provide(serviceOf(tcp(b, { a: ports.a, b: port }, quick)), scope)
+        const other = yield* Scope.provide(two.join({ node: b, codec: text, receive: () => {} }), scope)
         assert.isFalse(endpoint.reachable(b))
         yield* Queue.offer(later, [b, at(port)])
         yield* until(() => endpoint.reachable(b) && other.reachable(a))
@@ -80,7 +80,7 @@ describe("the lifetime of layerTcp", () => {
       }
     }))
 
-  it.scopedLive("an unlisted node that knows the secret is connected in both directions, also after its address changed", () =>
+  it.live("an unlisted node that knows the secret is connected in both directions, also after its address changed", () =>
     Effect.gen(function*() {
       const port = yield* freePort
       const one = yield* serviceOf(tcp(a, { a: port }, { ...quick, meetsStrangers: true }))
@@ -88,9 +88,12 @@ describe("the lifetime of layerTcp", () => {
       for (const life of ["first", "second"]) {
         const scope = yield* Scope.make()
         const stranger = tcp(b, { a: port, b: yield* freePort }, quick)
-        const two = yield* Scope.extend(serviceOf(stranger), scope)
+        const two = yield* Scope.provide(serviceOf(stranger), scope)
         const heard: Array<string> = []
-        yield* Scope.extend(two.join({ node: b, codec: text, receive: (_from, message) => heard.push(message) }), scope)
+        yield* Scope.provide(
+          two.join({ node: b, codec: text, receive: (_from, message) => heard.push(message) }),
+          scope
+        )
         yield* until(() => endpoint.reachable(b))
         endpoint.send(b, life)
         yield* until(() => heard.includes(life))
@@ -99,7 +102,7 @@ describe("the lifetime of layerTcp", () => {
       }
     }))
 
-  it.scoped("a peer that closes the connection after the handshake is called at growing intervals, and one that stayed connected is called again immediately", () =>
+  it.effect("a peer that closes the connection after the handshake is called at growing intervals, and one that stayed connected is called again immediately", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const dials: Array<Net.Socket> = []
@@ -117,7 +120,7 @@ describe("the lifetime of layerTcp", () => {
             return true
           }))
       })
-      yield* Effect.async<void>((resume) => {
+      yield* Effect.callback<void>((resume) => {
         server.listen(ports.b, "127.0.0.1", () => resume(Effect.void))
       })
       yield* Effect.addFinalizer(() => Effect.sync(() => void server.close()))
@@ -126,9 +129,9 @@ describe("the lifetime of layerTcp", () => {
       const connected = (count: number) => until(() => established === count && endpoint.reachable(b))
       const closed = Effect.suspend(() => {
         dials.at(-1)!.destroy()
-        return Effect.zipRight(until(() => !endpoint.reachable(b)), Effect.repeatN(turn, 20))
+        return Effect.andThen(until(() => !endpoint.reachable(b)), Effect.repeat(turn, { times: 20 }))
       })
-      const quiet = Effect.map(Effect.repeatN(turn, 20), () => dials.length)
+      const quiet = Effect.map(Effect.repeat(turn, { times: 20 }), () => dials.length)
 
       yield* connected(1)
       yield* closed
@@ -145,13 +148,13 @@ describe("the lifetime of layerTcp", () => {
       yield* connected(4)
     }))
 
-  it.scopedLive("after the Scope has closed there is no listener and no connection", () =>
+  it.live("after the Scope has closed there is no listener and no connection", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const scope = yield* Scope.make()
-      const one = yield* serviceOf(tcp(a, ports, quick)).pipe(Scope.extend(scope))
-      const two = yield* serviceOf(tcp(b, ports, quick)).pipe(Scope.extend(scope))
-      const endpoint = yield* one.join({ node: a, codec: text, receive: () => {} }).pipe(Scope.extend(scope))
+      const one = yield* serviceOf(tcp(a, ports, quick)).pipe(Scope.provide(scope))
+      const two = yield* serviceOf(tcp(b, ports, quick)).pipe(Scope.provide(scope))
+      const endpoint = yield* one.join({ node: a, codec: text, receive: () => {} }).pipe(Scope.provide(scope))
       yield* until(() => endpoint.reachable(b))
       yield* Scope.close(scope, Exit.void)
       assert.strictEqual((yield* one.stats).connections, 0)

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
@@ -33,7 +34,7 @@ const launch = <E>(node: NodeId, layer: Layer.Layer<Network.Network, E>) =>
     return { network, endpoint, lines, got, told, onDisplaced }
   })
 
-type Process = Effect.Effect.Success<ReturnType<typeof launch<never>>>
+type Process = Effect.Success<ReturnType<typeof launch<never>>>
 
 const expectOutcome = (peer: Process, winner: Process, loser: Process) =>
   Effect.gen(function*() {
@@ -66,19 +67,19 @@ const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.In
 const Idle = Actor.make("Idle", { messages: [Add], initial: () => 0 }).on({ Add: () => Actor.reply(0, 0) })
 
 describe.concurrent("of two processes with one name", () => {
-  it.scopedLive("one can ask the other, although the peers are fixed", () =>
+  it.live("one can ask the other, although the peers are fixed", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort }
       const joining = { node: a, codec: text, receive: () => {} }
       yield* (yield* serviceOf(tcp(a, ports))).join({ ...joining, onInquiry: (question) => `${question}!` })
       const { directory } = yield* (yield* serviceOf(tcp(a, ports, { listen: at(0) }))).join(joining)
-      const answer = Effect.async((resume) =>
+      const answer = Effect.callback((resume) =>
         directory!.inquire(a, at(ports.a), "hello", (said) => resume(Effect.succeed(said)))
       )
       expect(yield* Effect.repeat(answer, { until: (said) => said !== undefined })).toBe("hello!")
     }))
 
-  it.scopedLive("the one at the configured address continues, and the other names both addresses", () =>
+  it.live("the one at the configured address continues, and the other names both addresses", () =>
     Effect.gen(function*() {
       const [ports, other] = [{ a: yield* freePort, b: yield* freePort, c: yield* freePort }, yield* freePort]
       const peer = yield* launch(b, tcp(b, ports))
@@ -92,14 +93,14 @@ describe.concurrent("of two processes with one name", () => {
       expect(told).toHaveLength(2)
     }))
 
-  it.scopedLive("the earlier one continues if no address is configured", () =>
+  it.live("the earlier one continues if no address is configured", () =>
     Effect.flatMap(
       freePort,
       (port) =>
         earlierContinues((node) => tcp(node, { b: port }, { listen: at(node === b ? port : 0), meetsStrangers: true }))
     ))
 
-  it.scopedLive.skipIf(spawnSync("nats-server", ["-v"]).status !== 0)(
+  it.live.skipIf(spawnSync("nats-server", ["-v"]).status !== 0)(
     "the earlier one continues on NATS",
     () =>
       Effect.flatMap(
@@ -108,7 +109,7 @@ describe.concurrent("of two processes with one name", () => {
       )
   )
 
-  it.scopedLive.skipIf(binaries() === undefined)(
+  it.live.skipIf(binaries() === undefined)(
     "the earlier one continues on PostgreSQL",
     () =>
       Effect.gen(function*() {
@@ -122,7 +123,7 @@ describe.concurrent("of two processes with one name", () => {
       })
   )
 
-  it.scopedLive("the replica of an application that stops says why, and the other serves", () =>
+  it.live("the replica of an application that stops says why, and the other serves", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort, c: yield* freePort }
       const start = (node: NodeId, port: number) =>
@@ -142,7 +143,7 @@ describe.concurrent("of two processes with one name", () => {
     }))
 
   // the server of the command exists only for Effect 3
-  it.scopedLive.skipIf("forkChild" in Effect)(
+  it.live.skipIf("forkChild" in Effect)(
     "the replica that stops says why, and the other serves",
     () =>
       Effect.gen(function*() {
@@ -158,10 +159,10 @@ describe.concurrent("of two processes with one name", () => {
       })
   )
 
-  it.scopedLive("the one that stops ends its sessions", () =>
+  it.live("the one that stops ends its sessions", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
-      const hasMoved = yield* Effect.makeLatch()
+      const hasMoved = yield* Latch.make()
       const newPeers = Stream.fromEffect(Effect.as(hasMoved.await, [a, at(ports.a)] as const))
       const systemOf = (node: NodeId, port: number) =>
         ActorSystem.layer({ node, nodes: [a, b], lostAfter: "1 hour" }).pipe(
@@ -173,11 +174,11 @@ describe.concurrent("of two processes with one name", () => {
       const earlier = yield* systemOf(a, 0)
       const ref = earlier.refAt<Add>(address)
       yield* Effect.eventually(Effect.delay(ActorRef.ask(ref, new Add()), "50 millis"))
-      yield* Effect.zipRight(launch(a, tcp(a, ports)), hasMoved.open)
+      yield* Effect.andThen(launch(a, tcp(a, ports)), hasMoved.open)
       expect((yield* earlier.await(ref)).reason._tag).toBe("NodeLost")
     }))
 
-  it.scopedLive("the host that stops refuses calls with the cause, and the other serves its durable actors", () =>
+  it.live("the host that stops refuses calls with the cause, and the other serves its durable actors", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const peer = yield* launch(b, tcp(b, ports))

@@ -11,16 +11,16 @@ const pair = Effect.gen(function*() {
   const ends = Network.mesh([a, b])
   const life = yield* Scope.make()
   const one = yield* serviceOf(Network.layerWorkers({ node: a, peers: ends.get(a)! }))
-  const other = yield* Scope.extend(serviceOf(Network.layerWorkers({ node: b, peers: ends.get(b)! })), life)
+  const other = yield* Scope.provide(serviceOf(Network.layerWorkers({ node: b, peers: ends.get(b)! })), life)
   const got: Array<string> = []
   const receive = (from: NodeId, message: string) => void got.push(`${from}:${message}`)
   const sender = yield* one.join({ node: a, codec: text, receive })
-  const receiver = yield* Scope.extend(other.join({ node: b, codec: text, receive }), life)
+  const receiver = yield* Scope.provide(other.join({ node: b, codec: text, receive }), life)
   return { got, life, one, receiver, sender }
 })
 
 describe("layerWorkers", () => {
-  it.scopedLive("messages arrive in order, also those of a thread to itself", () =>
+  it.live("messages arrive in order, also those of a thread to itself", () =>
     Effect.gen(function*() {
       const { got, one, receiver, sender } = yield* pair
       const words = Array.from({ length: 200 }, (_, i) => String(i))
@@ -35,7 +35,7 @@ describe("layerWorkers", () => {
       assert.isAbove((yield* one.stats).bytesSent, 400)
     }))
 
-  it.scopedLive("a thread that has ended or never existed is unreachable", () =>
+  it.live("a thread that has ended or never existed is unreachable", () =>
     Effect.gen(function*() {
       const { life, one, sender } = yield* pair
       assert.isTrue(sender.reachable(b))
@@ -46,7 +46,7 @@ describe("layerWorkers", () => {
       assert.deepInclude(yield* one.stats, { connections: 0, dropped: { unreachable: 2 } })
     }))
 
-  it.scopedLive("a node joins only in its own thread, and each channel only once", () =>
+  it.live("a node joins only in its own thread, and each channel only once", () =>
     Effect.gen(function*() {
       const { one } = yield* pair
       const reasonOf = (node: NodeId, channel?: string) =>

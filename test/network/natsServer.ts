@@ -26,7 +26,7 @@ export const natsServer = (...options: ReadonlyArray<string>): Effect.Effect<Nat
   Effect.gen(function*() {
     const port = yield* freePort
     let child: ChildProcess | undefined
-    const start = Effect.async<void>((resume) => {
+    const start = Effect.callback<void>((resume) => {
       const started = spawn("nats-server", ["-a", "127.0.0.1", "-p", String(port), ...options], {
         stdio: ["ignore", "ignore", "pipe"]
       })
@@ -39,13 +39,13 @@ export const natsServer = (...options: ReadonlyArray<string>): Effect.Effect<Nat
       started.on("error", (error) => resume(Effect.die(error)))
       started.on("exit", () => resume(Effect.die(new Error(`nats-server ended: ${log}`))))
     })
-    const kill = Effect.async<void>((resume) => {
+    const kill = Effect.callback<void>((resume) => {
       if (child === undefined || child.exitCode !== null || child.signalCode !== null) return resume(Effect.void)
       child.once("exit", () => resume(Effect.void))
       child.kill("SIGKILL")
     })
     yield* Effect.acquireRelease(start, () => kill)
-    const reload = Effect.async<void>((resume) => {
+    const reload = Effect.callback<void>((resume) => {
       child!.stderr!.on(
         "data",
         (chunk) => String(chunk).includes("Reloaded server configuration") && resume(Effect.void)
@@ -70,7 +70,7 @@ export const configured = (
     for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
     return Effect.map(natsServer("-c", file), (server) => ({
       ...server,
-      reconfigure: (config: string) => Effect.zipRight(Effect.sync(() => write(config)), server.reload)
+      reconfigure: (config: string) => Effect.andThen(Effect.sync(() => write(config)), server.reload)
     }))
   }))
 

@@ -31,7 +31,7 @@ export const address = (first: number) =>
     })
     const cut = () => sockets.forEach((socket) => socket.destroy())
     yield* Effect.acquireRelease(
-      Effect.async<void>((resume) => void proxy.listen(0, "127.0.0.1", () => resume(Effect.void))),
+      Effect.callback<void>((resume) => void proxy.listen(0, "127.0.0.1", () => resume(Effect.void))),
       () => Effect.sync(() => void (proxy.close(), cut()))
     )
     return { port: (proxy.address() as Net.AddressInfo).port, cut, leadTo: (port: number) => void (target = port) }
@@ -59,7 +59,7 @@ export const endingLogins = (target: number, numbers: ReadonlyArray<number>) =>
       })
     })
     yield* Effect.acquireRelease(
-      Effect.async<void>((resume) => void proxy.listen(0, "127.0.0.1", () => resume(Effect.void))),
+      Effect.callback<void>((resume) => void proxy.listen(0, "127.0.0.1", () => resume(Effect.void))),
       () => Effect.sync(() => void proxy.close())
     )
     return { port: (proxy.address() as Net.AddressInfo).port, ended: () => ended }

@@ -50,7 +50,7 @@ export const proxyTo = (target: number): Effect.Effect<Proxy, never, Scope.Scope
       }
     })
     yield* Effect.acquireRelease(
-      Effect.async<void>((resume) => {
+      Effect.callback<void>((resume) => {
         server.listen(0, "127.0.0.1", () => resume(Effect.void))
       }),
       () =>

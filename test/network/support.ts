@@ -18,7 +18,7 @@ export const text = Codec.fromSchema(Schema.String)
 export const until = (condition: () => boolean): Effect.Effect<void> =>
   Effect.suspend(() =>
     condition() ? Effect.void : Effect.flatMap(
-      Effect.async<void>((resume) => {
+      Effect.callback<void>((resume) => {
         setImmediate(() => resume(Effect.void))
       }),
       () => until(condition)

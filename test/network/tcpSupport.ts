@@ -35,7 +35,7 @@ export const listener = (options: Partial<Network.TcpOptions> = {}) =>
 
 /** Opens a raw socket, writes, and returns everything that it receives until the other side closes. */
 export const raw = (port: number, ...writes: ReadonlyArray<Uint8Array>): Effect.Effect<Buffer> =>
-  Effect.async((resume) => {
+  Effect.callback((resume) => {
     const chunks: Array<Buffer> = []
     const socket = connect(port, () => {
       for (const bytes of writes) socket.write(bytes)
@@ -47,7 +47,7 @@ export const raw = (port: number, ...writes: ReadonlyArray<Uint8Array>): Effect.
 
 /** Connects like a real peer, writes the given frames, and waits until the connection is closed. */
 export const impostor = (port: number, ...afterwards: ReadonlyArray<Uint8Array>): Effect.Effect<void> =>
-  Effect.async((resume) => {
+  Effect.callback((resume) => {
     const { hello, onFrame } = Handshake.dial(identity, b)
     const socket = connect(port, () => socket.write(frame(hello)))
     socket.once("data", (chunk) => {
@@ -62,7 +62,7 @@ export const impostor = (port: number, ...afterwards: ReadonlyArray<Uint8Array>)
 /** Listens as node b, completes each handshake like a member, and passes the socket to the test. */
 export const impostorListener = (port: number, onMember: (socket: Net.Socket) => void) =>
   Effect.acquireRelease(
-    Effect.async<Net.Server>((resume) => {
+    Effect.callback<Net.Server>((resume) => {
       const server = createServer((socket) => {
         socket.on("error", () => {})
         const { onFrame } = Handshake.accept({ ...identity, node: b }, () => true)

@@ -4,7 +4,7 @@
  * both.
  */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Canonical from "synod/core/Canonical"
 import type { Choice } from "synod/core/Choice"
 import * as Protocol from "synod/core/Protocol"

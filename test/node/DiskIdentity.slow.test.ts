@@ -19,6 +19,7 @@ import * as Raft from "synod/services/Raft"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
+import * as OldRandom from "../old/Random.js"
 import { inSoak, scaled, sized } from "../scale.js"
 
 const abc = ["a", "b", "c"]
@@ -34,7 +35,9 @@ const story = (name: string, body, seeds = 2) =>
 function* start(nodes: ReadonlyArray<string>, layerOf, allowsDefect = (defect) => defect._tag === "NodeHalted") {
   const cluster = yield* Nodes.make({ allowsDefect })
   const logs: Array<string> = []
-  const logger = Logger.add(Logger.make(({ cause, message }) => logs.push(`${message} ${Cause.pretty(cause)}`)))
+  const logger = Logger.layer([Logger.make(({ cause, message }) => logs.push(`${message} ${Cause.pretty(cause)}`))], {
+    mergeWithExisting: true
+  })
   const layer = (node: string) => Layer.provide(layerOf({ node, nodes }), logger)
   const all = yield* Effect.forEach(nodes, (node) => cluster.start(node, layer(node)))
   return { all, cluster, layer, log: () => logs.join("\n") }
@@ -101,8 +104,8 @@ describe.each([["Raft", Raft.layer], ...inSoak(["Multi-Paxos", MultiPaxos.layer]
 
   story("a loop of restarts does not hide an older copy", function*() {
     const { all: [a, b] } = yield* slip()
-    for (let i = 0; i < 25; i++) yield* Effect.zipRight(b.restart(), Effect.sleep(20))
-    yield* Effect.zipRight(a.restart(), rest)
+    for (let i = 0; i < 25; i++) yield* Effect.andThen(b.restart(), Effect.sleep(20))
+    yield* Effect.andThen(a.restart(), rest)
     expect((yield* status(b)).problem).toContain("older copy")
   })
 
@@ -160,7 +163,7 @@ describe.each([["Raft", Raft.layer], ...inSoak(["Multi-Paxos", MultiPaxos.layer]
     const [slipping, down] = all.filter(({ name }) => name !== leader)
     yield* Effect.all([rest, down.stop, rest, slipping.stop])
     yield* slipping.restart({ layer: Layer.provide(layer(slipping.name), Storage.layerMemory) })
-    yield* Effect.zipRight(rest, slipping.restart({ layer: layer(slipping.name) }))
+    yield* Effect.andThen(rest, slipping.restart({ layer: layer(slipping.name) }))
     yield* put(slipping, "paid")
   })
 
@@ -205,9 +208,9 @@ describe.each([["Raft", Raft.layer], ...inSoak(["Multi-Paxos", MultiPaxos.layer]
 
   story("an older copy does not accuse a member whose disk was replaced twice since", function*() {
     const { all, all: [a, b, c] } = yield* start(abc, storeOn(algorithm))
-    yield* Effect.zipRight(each(all, (node) => put(node, "open")), rest)
+    yield* Effect.andThen(each(all, (node) => put(node, "open")), rest)
     const putBack = copyOf(b)
-    for (let i = 0; i < 2; i++) yield* Effect.zipRight(a.restart({ disk: "blank" }), rest)
+    for (let i = 0; i < 2; i++) yield* Effect.andThen(a.restart({ disk: "blank" }), rest)
     yield* b.stop
     putBack()
     yield* Effect.all([b.restart(), rest, put(c, "paid")])
@@ -297,7 +300,7 @@ describe("disks: the folder of an earlier cluster", () => {
   story("does not give its state to a new cluster of PBFT", function*() {
     const { all, all: [a, b], slip } = yield* twoClusters([...abc, "d"], pbft)
     slip()
-    for (const node of all) yield* Effect.zipRight(node.restart(), rest)
+    for (const node of all) yield* Effect.andThen(node.restart(), rest)
     expect(yield* Nodes.eventually(Effect.map(b.run(KeyValue.get("order")), (one) => [one]), within)).toEqual([
       Option.none()
     ])
@@ -353,7 +356,7 @@ describe.each([
       if (isCut) yield* cluster.cut(a, others)
       yield* Effect.all([a.restart(), rest, cluster.heal])
       if (isCut) {
-        yield* Effect.fork(
+        yield* Effect.forkChild(
           Effect.exit(a.run(Effect.flatMap(MutualExclusion, (lock) => lock.withLock(() => Effect.void))))
         )
       }
@@ -387,13 +390,13 @@ story("disks: the first holder of a token does not enter again on a blank disk",
   const { all: [a, b] } = yield* start(abc, MutualExclusion.layerSuzukiKasami)
   const inside = []
   const enter = (node) =>
-    Effect.fork(Effect.ignore(node.run(Effect.flatMap(
+    Effect.forkChild(Effect.ignore(node.run(Effect.flatMap(
       MutualExclusion,
-      (lock) => lock.withLock(() => Effect.zipRight(Effect.sync(() => inside.push(node.name)), Effect.never))
+      (lock) => lock.withLock(() => Effect.andThen(Effect.sync(() => inside.push(node.name)), Effect.never))
     ))))
-  yield* Effect.zipRight(enter(b), rest)
+  yield* Effect.andThen(enter(b), rest)
   yield* a.restart({ disk: "blank" })
-  yield* Effect.zipRight(enter(a), rest)
+  yield* Effect.andThen(enter(a), rest)
   expect(inside).toEqual(["b"])
 })
 
@@ -401,9 +404,12 @@ story("disks: a seeded Random accuses nobody", function*() {
   const { all: [a], log } = yield* start(
     abc,
     (options) =>
-      Layer.provide(MutualExclusion.layerLamport(options), Layer.suspend(() => Layer.setRandom(Random.make(1))))
+      Layer.provide(
+        MutualExclusion.layerLamport(options),
+        Layer.suspend(() => Layer.succeed(Random.Random, OldRandom.make(1)))
+      )
   )
-  for (let i = 0; i < 3; i++) yield* Effect.zipRight(rest, a.restart())
+  for (let i = 0; i < 3; i++) yield* Effect.andThen(rest, a.restart())
   expect(log()).not.toContain("stops")
 })
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Protocol from "synod/core/Protocol"
 import { TimerQueue } from "../../src/node/internal/TimerQueue.js"
 import { scaled } from "../scale.js"

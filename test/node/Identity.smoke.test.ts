@@ -6,7 +6,7 @@ import { contains, isOfUnknownOrigin, markOf } from "synod/node/internal/identit
 import * as Storage from "synod/storage/Storage"
 import { temporary } from "../storage/support.js"
 
-it.scopedLive("a folder stays the same disk through a checkpoint of an earlier release, and another one does not", () =>
+it.live("a folder stays the same disk through a checkpoint of an earlier release, and another one does not", () =>
   Effect.gen(function*() {
     let lifetimes = 0
     const run = (directory: string) =>
@@ -23,7 +23,7 @@ it.scopedLive("a folder stays the same disk through a checkpoint of an earlier r
     expect([contains(yield* run(own), mark), contains(yield* run(other), mark)]).toEqual([true, false])
   }))
 
-it.scopedLive("a replacement that crashes before it has written its identity is foreign only if it has records", () =>
+it.live("a replacement that crashes before it has written its identity is foreign only if it has records", () =>
   Effect.gen(function*() {
     const layout = Uint8Array.of(1)
     const isForeignWith = Effect.fnUntraced(function*(records: Uint8Array) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import type { Codec } from "../../src/network/Codec.js"
 import * as Codecs from "../../src/network/Codec.js"
 import { Pieces } from "../../src/node/internal/Pieces.js"

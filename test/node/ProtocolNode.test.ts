@@ -5,7 +5,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Protocol from "synod/core/Protocol"
 import * as Network from "synod/network/Network"
@@ -81,7 +81,7 @@ const node = (
     codecs: { message: json(), record: json(), durable: json() },
     seed: 1,
     ...options
-  }).pipe(Effect.mapInputContext((scope: Context.Context<Scope.Scope>) => Context.merge(context, scope)))
+  }).pipe(Effect.updateContext((scope: Context.Context<Scope.Scope>) => Context.merge(context, scope)))
 
 /** Waits for microtasks and turns of the event loop, without a change of the time. */
 const until = (condition: () => boolean) =>
@@ -91,7 +91,7 @@ const until = (condition: () => boolean) =>
   })
 
 describe("ProtocolNode", () => {
-  it.scoped("answers when the record is durable, and informs its peers", () =>
+  it.effect("answers when the record is durable, and informs its peers", () =>
     Effect.gen(function*() {
       const context = yield* ground(Storage.layerMemory)
       const first = yield* node(context, a)
@@ -103,7 +103,7 @@ describe("ProtocolNode", () => {
       expect(stats).toMatchObject({ restarts: 0, frames: 2, requests: 0, droppedReplies: 0 })
     }))
 
-  it.scoped("law: an exception is a crash: supervision restarts the node from storage, with a new incarnation", () =>
+  it.effect("law: an exception is a crash: supervision restarts the node from storage, with a new incarnation", () =>
     Effect.gen(function*() {
       const context = yield* ground(Storage.layerMemory)
       const events: Array<string> = []
@@ -121,7 +121,7 @@ describe("ProtocolNode", () => {
       expect((yield* first.stats).restarts).toBe(1)
     }))
 
-  it.scoped("law: a step that throws has no effect: no record, no message, no answer", () =>
+  it.effect("law: a step that throws has no effect: no record, no message, no answer", () =>
     Effect.gen(function*() {
       const context = yield* ground(Storage.layerMemory)
       const first = yield* node(context, a)
@@ -132,13 +132,13 @@ describe("ProtocolNode", () => {
       yield* until(() => second.unsafeState()?.other === 1)
     }))
 
-  it.scoped("law: effects that were not durable at a crash are lost, and were never sent", () =>
+  it.effect("law: effects that were not durable at a crash are lost, and were never sent", () =>
     Effect.gen(function*() {
       const disk = MemoryDisk.make({ sync: "manual" })
       const context = yield* ground(Storage.layerMemoryDisk(disk))
       const first = yield* node(context, a)
       const second = yield* node(context, b)
-      const waiting = yield* Effect.fork(Effect.flip(first.request(5)))
+      const waiting = yield* Effect.forkChild(Effect.flip(first.request(5)))
       yield* until(() => first.unsafeState()?.total === 5)
       disk.crash(a)
       expect((yield* Fiber.join(waiting))._tag).toBe("RequestLost")
@@ -147,7 +147,7 @@ describe("ProtocolNode", () => {
       expect(second.unsafeState()?.other).toBe(0)
     }))
 
-  it.scoped("law: a failed disk ends the node; nothing is retried", () =>
+  it.effect("law: a failed disk ends the node; nothing is retried", () =>
     Effect.gen(function*() {
       const context = yield* ground(Storage.layerMemory)
       const faults = Context.get(context, DiskFaults.DiskFaults)
@@ -162,7 +162,7 @@ describe("ProtocolNode", () => {
       expect((yield* faults.stats).failedOpens).toBe(0)
     }))
 
-  it.scoped("law: a full disk queue stops the mailbox, which continues when there is room", () =>
+  it.effect("law: a full disk queue stops the mailbox, which continues when there is room", () =>
     Effect.gen(function*() {
       const disk = MemoryDisk.make({ sync: "manual", maxQueuedBytes: 150 })
       const context = yield* ground(Storage.layerMemoryDisk(disk))
@@ -171,7 +171,7 @@ describe("ProtocolNode", () => {
       const turn = Effect.promise(() => new Promise<void>((resolve) => setImmediate(resolve)))
       let answered = 0
       for (let round = 0; round < 40; round++) { // there is no sync, so the queue is full after a few rounds
-        yield* Effect.fork(Effect.tap(first.request(1), () => Effect.sync(() => answered++)))
+        yield* Effect.forkChild(Effect.tap(first.request(1), () => Effect.sync(() => answered++)))
         yield* turn
       }
       yield* until(() => answered === 0)
@@ -185,13 +185,13 @@ describe("ProtocolNode", () => {
       expect(answered).toBe(40)
       expect(first.unsafeState()?.total).toBe(40)
       expect((yield* first.stats).restarts).toBe(0)
-      yield* Effect.fork(second.request(5)) // the network was paused together with the mailbox, and has resumed
+      yield* Effect.forkChild(second.request(5)) // the network was paused together with the mailbox, and has resumed
       yield* until(() => second.unsafeState()?.total === 5)
       disk.sync(b)
       yield* until(() => first.unsafeState()?.other === 5)
     }))
 
-  it.scoped("law: a large frame is written in pieces, and after a crash between them it does not exist", () =>
+  it.effect("law: a large frame is written in pieces, and after a crash between them it does not exist", () =>
     Effect.gen(function*() {
       type Blob = Protocol.Types<{ state: number; request: number; reply: number; record: string; durable: number }>
       const blob = Protocol.make<Blob>({
@@ -214,23 +214,23 @@ describe("ProtocolNode", () => {
         codecs: { message: json<never>(), record: json<string>(), durable: json<number>() }
       }
       const first = yield* ProtocolNode.make<Blob>({ protocol: blob, seed: 1, ...options }).pipe(
-        Effect.mapInputContext((scope: Context.Context<Scope.Scope>) => Context.merge(context, scope))
+        Effect.updateContext((scope: Context.Context<Scope.Scope>) => Context.merge(context, scope))
       )
-      const large = yield* Effect.fork(first.request(9_000_000)) // five pieces, of which two fit the queue
+      const large = yield* Effect.forkChild(first.request(9_000_000)) // five pieces, of which two fit the queue
       yield* until(() => first.unsafeState() === 9_000_000)
-      const small = yield* Effect.fork(first.request(7))
-      for (let round = 0; round < 50 && small.unsafePoll() === null; round++) {
+      const small = yield* Effect.forkChild(first.request(7))
+      for (let round = 0; round < 50 && small.pollUnsafe() === undefined; round++) {
         disk.sync(a)
         yield* Effect.promise(() => new Promise<void>((resolve) => setImmediate(resolve)))
       }
       expect([yield* Fiber.join(large), yield* Fiber.join(small)]).toEqual([9_000_000, 9_000_007])
-      const torn = yield* Effect.fork(Effect.flip(first.request(3_000_000)))
+      const torn = yield* Effect.forkChild(Effect.flip(first.request(3_000_000)))
       yield* until(() => first.unsafeState() === 12_000_007)
       disk.crash(a, 1) // the first of two pieces survives
       expect((yield* Fiber.join(torn))._tag).toBe("RequestLost")
       yield* until(() => first.unsafeIncarnation() === 2)
       expect(first.unsafeState()).toBe(9_000_007)
-      const after = yield* Effect.fork(first.request(1))
+      const after = yield* Effect.forkChild(first.request(1))
       yield* until(() => first.unsafeState() === 9_000_008)
       disk.crash(a, 1)
       yield* Fiber.await(after)
@@ -239,7 +239,7 @@ describe("ProtocolNode", () => {
       expect(first.unsafeState()).toBe(9_000_008)
     }))
 
-  it.scoped("law: a frame that is larger than the disk queue causes a crash, instead of waiting forever", () =>
+  it.effect("law: a frame that is larger than the disk queue causes a crash, instead of waiting forever", () =>
     Effect.gen(function*() {
       const disk = MemoryDisk.make({ maxQueuedBytes: 3 })
       const first = yield* node(yield* ground(Storage.layerMemoryDisk(disk)), a)
@@ -247,12 +247,12 @@ describe("ProtocolNode", () => {
       yield* until(() => first.unsafeIncarnation() === 2)
     }))
 
-  it.scoped("law: the node writes checkpoints by itself, and recovers the fold of its records", () =>
+  it.effect("law: the node writes checkpoints by itself, and recovers the fold of its records", () =>
     Effect.gen(function*() {
       const disk = MemoryDisk.make()
       const context = yield* ground(Storage.layerMemoryDisk(disk))
       const life = yield* Scope.make()
-      const first = yield* Scope.extend(node(context, a, { checkpointBytes: 100 }), life)
+      const first = yield* Scope.provide(node(context, a, { checkpointBytes: 100 }), life)
       for (let i = 0; i < 200; i++) yield* first.request(1)
       expect((yield* first.stats).checkpoints).toBeGreaterThan(2)
       yield* Scope.close(life, Exit.void)
@@ -288,21 +288,21 @@ describe("ProtocolNode", () => {
         return { checkpoints: stats.checkpoints, total: yield* second.request(1), zeros }
       })
 
-    it.scoped("writes checkpoints", () =>
+    it.effect("writes checkpoints", () =>
       Effect.gen(function*() {
         const { checkpoints, total, zeros } = yield* addAndRestart()
         expect(checkpoints).toBeGreaterThan(2)
         expect([total, zeros > 0, zeros % 1_000]).toEqual([201, true, 0])
       }))
 
-    it.scoped("recovers no part of them if the disk has refused a piece", () =>
+    it.effect("recovers no part of them if the disk has refused a piece", () =>
       Effect.gen(function*() {
         // the queue takes two full pieces and the short last one
         expect(yield* addAndRestart({ maxQueuedBytes: 1_100 })).toEqual({ checkpoints: 0, total: 201, zeros: 0 })
       }))
   })
 
-  it.scoped("writes no checkpoint while it would be large and save nothing", () =>
+  it.effect("writes no checkpoint while it would be large and save nothing", () =>
     Effect.gen(function*() {
       const codecs = {
         message: json<number>(),
@@ -317,7 +317,7 @@ describe("ProtocolNode", () => {
       expect((yield* first.stats).checkpoints).toBeGreaterThan(0)
     }))
 
-  it.scoped("data that the codecs cannot read are refused and not changed", () =>
+  it.effect("data that the codecs cannot read are refused and not changed", () =>
     Effect.gen(function*() {
       const disk = MemoryDisk.make()
       const context = yield* ground(Storage.layerMemoryDisk(disk))
@@ -329,7 +329,7 @@ describe("ProtocolNode", () => {
       expect(error).toMatchObject({ _tag: "RecoveryFailed", node: a })
     }))
 
-  it.scoped("law: timers run on the Clock, and those of an earlier incarnation never fire", () =>
+  it.effect("law: timers run on the Clock, and those of an earlier incarnation never fire", () =>
     Effect.gen(function*() {
       const context = yield* ground(Storage.layerMemory)
       const first = yield* node(context, a)
@@ -346,7 +346,7 @@ describe("ProtocolNode", () => {
       expect(first.unsafeState()?.ticks).toBe(0)
     }))
 
-  it.scoped("law: the node ends if it restarts more often than its supervision allows", () =>
+  it.effect("law: the node ends if it restarts more often than its supervision allows", () =>
     Effect.gen(function*() {
       const first = yield* node(yield* ground(Storage.layerMemory), a, {
         restarts: { intensity: 3, period: "1 minute" }
@@ -364,26 +364,26 @@ describe("ProtocolNode", () => {
       expect(yield* Effect.flip(first.request(1))).toMatchObject({ reason: "stopped" })
     }))
 
-  it.scoped("law: answers to unknown and to finished requests are dropped and counted", () =>
+  it.effect("law: answers to unknown and to finished requests are dropped and counted", () =>
     Effect.gen(function*() {
       const first = yield* node(yield* ground(Storage.layerMemory), a)
       expect(yield* first.request("ghost")).toBe(0)
       expect((yield* first.stats).droppedReplies).toBe(2)
     }))
 
-  it.scoped("law: requests above the limit are refused immediately", () =>
+  it.effect("law: requests above the limit are refused immediately", () =>
     Effect.gen(function*() {
       const disk = MemoryDisk.make({ sync: "manual" })
       const first = yield* node(yield* ground(Storage.layerMemoryDisk(disk)), a, { maxRequests: 2 })
-      const one = yield* Effect.fork(first.request(1))
-      const two = yield* Effect.fork(first.request(1))
+      const one = yield* Effect.forkChild(first.request(1))
+      const two = yield* Effect.forkChild(first.request(1))
       yield* until(() => first.unsafeState()?.total === 2)
       expect(yield* Effect.flip(first.request(1))).toMatchObject({ _tag: "RequestRefused", reason: "overloaded" })
       disk.sync(a)
       expect([yield* Fiber.join(one), yield* Fiber.join(two)]).toEqual([1, 2])
     }))
 
-  it.scoped("law: after its Scope has closed, the node has left the network, the storage and the actor system", () =>
+  it.effect("law: after its Scope has closed, the node has left the network, the storage and the actor system", () =>
     Effect.gen(function*() {
       const context = yield* ground(Storage.layerMemory)
       for (let life = 1; life <= 3; life++) {

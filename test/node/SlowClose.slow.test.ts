@@ -15,7 +15,7 @@ import { going, quiet } from "../services/support.js"
 import { sumOptions } from "./sum.js"
 import { a } from "./support.js"
 
-it.scoped.each([6, 60])("a node restarts after its pages took %i seconds to close", (seconds) =>
+it.effect.each([6, 60])("a node restarts after its pages took %i seconds to close", (seconds) =>
   quiet(going(
     Effect.gen(function*() {
       let delay = 1_000 * seconds
@@ -41,7 +41,7 @@ const onOneDisk = (story) => {
     Effect.provide(ActorSystem.layer({ node: a })),
     Effect.provideService(Storage.Storage, MemoryDisk.make().storage),
     Effect.provide(Network.layerMemory()),
-    Effect.provide(Logger.replace(Logger.defaultLogger, logger)),
+    Effect.provide(Logger.layer([logger])),
     Effect.as(warnings)
   ))
 }
@@ -51,25 +51,25 @@ const closingFor = (millis: number) => () => Effect.addFinalizer(() => Effect.sl
 const add = (by: number, onOpen?) => Effect.scoped(Effect.flatMap(start(onOpen), (node) => node.request(by)))
 
 describe("a node can start again at once, although its files took 20 seconds to close", () => {
-  it.scoped("after its Scope has closed", () =>
+  it.effect("after its Scope has closed", () =>
     onOneDisk(Effect.gen(function*() {
       yield* add(3, closingFor(20_000))
       assert.strictEqual(yield* add(4), 7)
     })))
 
-  it.scoped("after a start that has failed", () =>
+  it.effect("after a start that has failed", () =>
     onOneDisk(Effect.gen(function*() {
-      yield* Effect.flip(add(3, () => Effect.zipRight(closingFor(20_000)(), Effect.die("told to"))))
+      yield* Effect.flip(add(3, () => Effect.andThen(closingFor(20_000)(), Effect.die("told to"))))
       assert.strictEqual(yield* add(4), 4)
     })))
 
-  it.scoped("after a stop that came while a restart was opening the journal", () =>
+  it.effect("after a stop that came while a restart was opening the journal", () =>
     onOneDisk(Effect.gen(function*() {
       const storage = yield* Storage.Storage
       let millis = 0
       // like the journal of a file, it holds the lock before the Scope of the node knows of it
       const recovery = (whose) => Effect.scoped(Effect.tap(storage.open(whose), () => Effect.sleep(millis)))
-      const open = (whose) => Effect.uninterruptible(Effect.zipRight(recovery(whose), storage.open(whose)))
+      const open = (whose) => Effect.uninterruptible(Effect.andThen(recovery(whose), storage.open(whose)))
       yield* Effect.scoped(Effect.gen(function*() {
         const node = yield* Effect.provideService(start(), Storage.Storage, { ...storage, open })
         yield* node.request(3)
@@ -81,7 +81,7 @@ describe("a node can start again at once, although its files took 20 seconds to 
     })))
 })
 
-it.scoped("a stop gives up on files that do not close, and says so", () =>
+it.effect("a stop gives up on files that do not close, and says so", () =>
   onOneDisk(Effect.gen(function*() {
     yield* add(3, closingFor(60_000))
     assert.strictEqual((yield* Effect.flip(add(4)))._tag, "StorageLocked")
@@ -93,7 +93,7 @@ it.scoped("a stop gives up on files that do not close, and says so", () =>
     )
   ))
 
-it.scoped("the journals of one disk share the wait of a stop", () =>
+it.effect("the journals of one disk share the wait of a stop", () =>
   onOneDisk(Effect.gen(function*() {
     const three = Effect.scoped(Effect.forEach(["x", "y", "z"], (channel) => start(closingFor(40_000), channel)))
     const [time] = yield* Effect.timed(three)

@@ -8,8 +8,8 @@ import process from "node:process"
 import { ActorNode, DistributedLock, KeyValue } from "synod/cluster"
 import { recoverDatabase } from "synod/durable/actors/internal/actor-node/recovery"
 import * as DurableActors from "synod/durable/DurableActors"
-import * as Clocks from "synod/edition/Clocks"
 import { refusalOf } from "synod/postgres/refusal"
+import * as Clocks from "synod/time/Clocks"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
 import { on } from "../cluster/support.js"
 import { Account, ask, Balance, Deposit, tell } from "../durable/actors/bank.js"
@@ -56,15 +56,20 @@ const isPausedAt = (server: { readonly port: number }, user?: string) =>
 
 const production = Effect.tap(blank, (server) => isPausedAt(server))
 
-const story = (name: string, body) => it.scopedLive(name, () => quiet(Effect.gen(body)))
+const story = (name: string, body) => it.live(name, () => quiet(Effect.gen(body)))
 
 /** A clock that is an hour behind. */
-const slowClock = Layer.unwrapEffect(Effect.map(Clock.clockWith(Effect.succeed), (clock) =>
-  Layer.setClock(Clocks.make(
-    () => Clocks.timeOfDay(clock) - 3_600_000,
-    () => Clocks.monotonic(clock),
-    (duration) => clock.sleep(duration)
-  ))))
+const slowClock = Layer.unwrap(
+  Effect.map(Clock.clockWith(Effect.succeed), (clock) =>
+    Layer.succeed(
+      Clock.Clock,
+      Clocks.make(
+        () => Clocks.timeOfDay(clock) - 3_600_000,
+        () => Clocks.monotonic(clock),
+        (duration) => clock.sleep(duration)
+      )
+    ))
+)
 
 describe.skipIf(binaries() === undefined)("a store in PostgreSQL", { concurrent: false }, () => {
   story("pauses once in a dump that is loaded under the same names, elsewhere or in its place", function*() {
@@ -180,7 +185,7 @@ describe.skipIf(binaries() === undefined)("a store in PostgreSQL", { concurrent:
     expect([lost < 2n ** 53n, (yield* tokenAt(copy)) > 2n ** 53n]).toEqual([true, true])
 
     const recover = recoverDatabase({ _tag: "Postgres", url: Redacted.make(urlOf(source)) })
-    const refusal = yield* Effect.provide(Effect.zipRight(token, Effect.flip(recover)), node(source))
+    const refusal = yield* Effect.provide(Effect.andThen(token, Effect.flip(recover)), node(source))
     expect(refusal.message).toContain("nodes are running")
     expect([yield* recover, (yield* tokenAt(source)) > 2n ** 53n]).toEqual([false, true])
   })
@@ -198,14 +203,14 @@ describe.skipIf(binaries() === undefined)("a store in PostgreSQL", { concurrent:
     const a = yield* nodeOf("a")
     const [entered, released] = [yield* Deferred.make<bigint>(), yield* Deferred.make<void>()]
     const hold = DistributedLock.withLock("x")(({ token }) =>
-      Effect.zipRight(Deferred.succeed(entered, token), Deferred.await(released))
+      Effect.andThen(Deferred.succeed(entered, token), Deferred.await(released))
     )
-    const holder = yield* Effect.fork(a(hold))
+    const holder = yield* Effect.forkChild(a(hold))
     const held = yield* Deferred.await(entered)
     const b = yield* nodeOf("b")
     expect((yield* b(tokenOf("y"))) > 1_000n * held).toBe(true)
-    const waiter = yield* Effect.fork(b(tokenOf("x")))
-    yield* Effect.zipRight(Deferred.succeed(released, undefined), Fiber.join(holder))
+    const waiter = yield* Effect.forkChild(b(tokenOf("x")))
+    yield* Effect.andThen(Deferred.succeed(released, undefined), Fiber.join(holder))
     const next = yield* Fiber.join(waiter)
     expect([next > held, (yield* a(tokenOf("x"))) > next]).toEqual([true, true])
   })

@@ -71,9 +71,9 @@ describe.skipIf(binaries() === undefined)("two servers of PostgreSQL", { concurr
 
     // on PostgreSQL a twin that asks a lone host gets its own packets too
     for (const names of kind === "PostgreSQL" ? [["a"], ["a", "b"]] : [["a", "b"]]) {
-      it.scopedLive(`${kind}: a host of a copy is refused, and takes no connection of its twin among ${names}`, () => {
+      it.live(`${kind}: a host of a copy is refused, and takes no connection of its twin among ${names}`, () => {
         const lines: Array<string> = []
-        const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
+        const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
         return Effect.gen(function*() {
           const hostOf = yield* hostsOf(names.join(""), names)
           const hosts = yield* Effect.forEach(names, (name) => Layer.build(hostOf(name, original)))
@@ -87,7 +87,7 @@ describe.skipIf(binaries() === undefined)("two servers of PostgreSQL", { concurr
       })
     }
 
-    it.scopedLive(`${kind}: peers that are listed on neither server of the other do not both serve`, () =>
+    it.live(`${kind}: peers that are listed on neither server of the other do not both serve`, () =>
       Effect.gen(function*() {
         const hostOf = yield* hostsOf("unlisted", ["a", "b", "c"])
         yield* Effect.provide(tell(Account, "ann", new Deposit({ amount: 100 })), hostOf("a", original))
@@ -97,6 +97,6 @@ describe.skipIf(binaries() === undefined)("two servers of PostgreSQL", { concurr
         const c = yield* Layer.build(hostOf("c", original))
         expect(yield* Effect.isSuccess(Effect.provide(withdraw, c))).toBe(false)
         yield* Effect.provide(refusal, c)
-      }).pipe(Effect.provide(Logger.remove(Logger.defaultLogger))))
+      }).pipe(Effect.provide(Logger.layer([]))))
   }
 })

@@ -106,7 +106,7 @@ describe.skipIf(binaries() === undefined)("the habits of other users of PostgreS
   const query = (text: string) => Effect.promise(() => admin.query(text))
 
   const given = (way: "own" | "shared") =>
-    Layer.scoped(PgClient.PgClient, clientOf(way, server.port, { database: "bank", username: "app" }))
+    Layer.effect(PgClient.PgClient, clientOf(way, server.port, { database: "bank", username: "app" }))
   const storeOf = (way: Way) =>
     Layer.provide(
       way === "connect"
@@ -171,7 +171,7 @@ describe.skipIf(binaries() === undefined)("the habits of other users of PostgreS
         const { name, refusal, refusedWays = refusal === undefined ? [] : ways } = habit
         let balance = yield* deposit(storeOf("connect"), name, 100)
         for (const way of ways) {
-          const outcomes = yield* Effect.scoped(Effect.zipRight(
+          const outcomes = yield* Effect.scoped(Effect.andThen(
             during(habit),
             Effect.all([outcomeOf(deposit(storeOf(way), name, 1)), outcomeOf(echo(way))])
           ))
@@ -185,7 +185,7 @@ describe.skipIf(binaries() === undefined)("the habits of other users of PostgreS
       })))
   }
 
-  it.scopedLive.each([habits[0]!, habits.at(-1)!])(
+  it.live.each([habits[0]!, habits.at(-1)!])(
     "reads fail if $name comes after the start",
     (habit) =>
       quiet(Effect.gen(function*() {
@@ -207,7 +207,7 @@ describe.skipIf(binaries() === undefined)("the habits of other users of PostgreS
       }))
   )
 
-  it.scopedLive("a store that borrows a connection, because its login is refused, takes no other bytes from it", () =>
+  it.live("a store that borrows a connection, because its login is refused, takes no other bytes from it", () =>
     quiet(Effect.gen(function*() {
       const key = { table: "actors", partition: 0, key: "borrowed" } as const
       yield* Effect.acquireRelease(
@@ -224,7 +224,7 @@ describe.skipIf(binaries() === undefined)("the habits of other users of PostgreS
       expect(yield* read).toMatch(usesPg ? habits[1]!.refusal! : /^bytes 7$/)
     })))
 
-  it.scopedLive("the options of a client that rename columns change nothing", () =>
+  it.live("the options of a client that rename columns change nothing", () =>
     quiet(Effect.gen(function*() {
       const upper = (name: string) => name.toUpperCase()
       const client = PgClient.layer({ ...login("app"), transformResultNames: upper, transformQueryNames: upper })
@@ -232,7 +232,7 @@ describe.skipIf(binaries() === undefined)("the habits of other users of PostgreS
       expect([yield* deposit(store, "renamed", 100), yield* deposit(store, "renamed", 1)]).toEqual([100, 101])
     })))
 
-  it.scopedLive("the option sql is refused where its triggers would not run", () =>
+  it.live("the option sql is refused where its triggers would not run", () =>
     quiet(Effect.gen(function*() {
       yield* during(setting("session_replication_role = replica"))
       const migration = Effect.provide(PostgresActorStore.migrate({ schema: "bank", sql: true }), given("own"))

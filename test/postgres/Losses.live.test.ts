@@ -1,7 +1,8 @@
 /** A table that has lost its rows, or could lose them, never counts as one that has none. A locked one uses up nothing. */
 import * as PgClient from "@effect/sql-pg/PgClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
-import { Context, Effect, Layer, Redacted, Schedule, Stream, TestClock } from "effect"
+import { Context, Effect, Layer, Redacted, Schedule, Stream } from "effect"
+import { TestClock } from "effect/testing"
 import { execFileSync, spawnSync } from "node:child_process"
 import { join } from "node:path"
 import { Client } from "pg"
@@ -80,7 +81,7 @@ describe.skipIf(binaries() === undefined)("the tables in PostgreSQL", { concurre
       }
     }))
 
-  it.scopedLive("each emptied table fails its reads and a start, until an operator accepts the loss", () =>
+  it.live("each emptied table fails its reads and a start, until an operator accepts the loss", () =>
     Effect.gen(function*() {
       const store = yield* bank("emptied")
       for (const table of tables) {
@@ -104,7 +105,7 @@ describe.skipIf(binaries() === undefined)("the tables in PostgreSQL", { concurre
       expect(yield* startOf(storeOf(login(), "emptied"))).toContain("lost the rows")
     }))
 
-  it.scoped("a node that reads nothing finds an emptied table by its heartbeats", () =>
+  it.effect("a node that reads nothing finds an emptied table by its heartbeats", () =>
     Effect.gen(function*() {
       const store = yield* bank("idle")
       yield* query("TRUNCATE idle.jobs")
@@ -130,7 +131,7 @@ describe.skipIf(binaries() === undefined)("the tables in PostgreSQL", { concurre
 
   it.live("an incomplete restore is refused by a start and by recover", () =>
     Effect.gen(function*() {
-      yield* Effect.scoped(Effect.zipRight(bank("source"), openLog(logOf("source"))))
+      yield* Effect.scoped(Effect.andThen(bank("source"), openLog(logOf("source"))))
       const cases = [
         [["--exclude-table-data=source.actors"], /lost the rows of "copy".actors,/],
         [["--schema-only"], /restore of the schema "copy" is unfinished.*records no version/],
@@ -147,7 +148,7 @@ describe.skipIf(binaries() === undefined)("the tables in PostgreSQL", { concurre
       }
     }))
 
-  it.scopedLive("a dump that is loaded into a used schema changes none of its tables", () =>
+  it.live("a dump that is loaded into a used schema changes none of its tables", () =>
     Effect.gen(function*() {
       yield* (yield* bank("dumped")).commit([batch(0, 1, 2, put("outbox", "credit", "5"), put("answers", "k", "5"))])
       yield* bank("used", "1")
@@ -157,7 +158,7 @@ describe.skipIf(binaries() === undefined)("the tables in PostgreSQL", { concurre
       expect(yield* rows).toEqual(before)
     }))
 
-  it.scopedLive.each(["entry", "log", "snapshot", "log, entry"])(
+  it.live.each(["entry", "log", "snapshot", "log, entry"])(
     "a log does not take an emptied table for absence: %s",
     (names) =>
       Effect.gen(function*() {
@@ -172,7 +173,7 @@ describe.skipIf(binaries() === undefined)("the tables in PostgreSQL", { concurre
       })
   )
 
-  it.scopedLive("statements that time out under a lock leave no further backends, and other tables stay readable", () =>
+  it.live("statements that time out under a lock leave no further backends, and other tables stay readable", () =>
     Effect.gen(function*() {
       const layer = PostgresActorStore.layerConnect(login(), { node: "a", schema: "locked", timeout: 300 })
       const store = yield* openStore(Layer.provide(layer, Network.layerMemory()))
@@ -188,7 +189,7 @@ describe.skipIf(binaries() === undefined)("the tables in PostgreSQL", { concurre
       const locker = new Client(url())
       yield* Effect.acquireRelease(Effect.promise(() => locker.connect()), () => Effect.promise(() => locker.end()))
       yield* Effect.promise(() => locker.query("BEGIN; LOCK locked.actors, locked.entry"))
-      yield* Effect.repeatN(Effect.forEach(calls, Effect.flip, { concurrency: "unbounded" }), 3)
+      yield* Effect.repeat(Effect.forEach(calls, Effect.flip, { concurrency: "unbounded" }), { times: 3 })
       // the server ends the waits of the store, and the log holds its repetitions back
       const waiting = query("SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'")
       yield* Effect.repeat(waiting, { ...patiently, until: (rows) => rows.length <= 1 })

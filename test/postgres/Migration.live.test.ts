@@ -1,7 +1,7 @@
 /** The migration of the store from version 1 of its tables, as each release has left them. */
 import * as PgClient from "@effect/sql-pg/PgClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Layer, Schedule } from "effect"
+import { Context, Effect, Fiber, Layer, Option, Schedule } from "effect"
 import { execFileSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -97,7 +97,7 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
       }
     })
 
-  it.scopedLive.each(Object.keys(commits) as Array<Release>)(
+  it.live.each(Object.keys(commits) as Array<Release>)(
     "keeps the rows of %s, and gets all that a new store has",
     (release) =>
       Effect.gen(function*() {
@@ -132,7 +132,7 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
       })
   )
 
-  it.scopedLive("gets the exact views if it has the option sql, for the owner of the copy", () =>
+  it.live("gets the exact views if it has the option sql, for the owner of the copy", () =>
     Effect.gen(function*() {
       const { migrate, query } = yield* restore("0.5.0")
       yield* query(`DROP VIEW synod_actors.actor_states_exact, synod_actors.actor_rows_exact;
@@ -144,17 +144,19 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
       ])
     }))
 
-  it.scopedLive("is refused and unchanged while a host runs, and migrated when only its row is left", () =>
+  it.live("is refused and unchanged while a host runs, and migrated when only its row is left", () =>
     Effect.gen(function*() {
       const { connect, dump, layer, migrate, query, version } = yield* restore("0.7.0")
       const old = yield* connect
       yield* old(heartbeat)
       const before = dump("--schema-only")
-      const host = yield* Effect.fork(Effect.forever(Effect.delay(old(heartbeat), 500)))
+      const host = yield* Effect.forkChild(Effect.forever(Effect.delay(old(heartbeat), 500)))
       const remedy = /earlier release of Synod still use.*Stop all nodes/
       expect(yield* startOf(layer())).toMatch(remedy)
       expect((yield* Effect.flip(migrate)).detail).toMatch(remedy)
-      expect([yield* version, yield* Fiber.poll(host)]).toMatchObject([1, { _tag: "None" }])
+      expect([yield* version, yield* Effect.sync(() => Option.fromUndefinedOr(host.pollUnsafe()))]).toMatchObject([1, {
+        _tag: "None"
+      }])
       yield* Fiber.interrupt(host)
       expect(dump("--schema-only")).toBe(before)
 
@@ -163,7 +165,7 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
       expect(yield* query("SELECT key FROM synod_actors.members WHERE key = 'old'")).toEqual([])
     }))
 
-  it.scopedLive.each(["0.3.0", "0.7.0"] as const)(
+  it.live.each(["0.3.0", "0.7.0"] as const)(
     "fences a host of %s, also in a call that has begun",
     (release) =>
       Effect.gen(function*() {
@@ -171,10 +173,10 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
         const [blocker, claimer, committer] = [yield* connect, yield* connect, yield* connect]
         const before = yield* epoch
         yield* blocker("BEGIN; INSERT INTO synod_actors.store_version VALUES (2)")
-        const migration = yield* Effect.fork(migrate)
+        const migration = yield* Effect.forkChild(migrate)
         yield* untilWaiting(1)
         const calls = [claimer(claimAt(before)), committer(commitAt(before))]
-        const begun = yield* Effect.fork(Effect.all(calls.map(Effect.ignore), { concurrency: 2 }))
+        const begun = yield* Effect.forkChild(Effect.all(calls.map(Effect.ignore), { concurrency: 2 }))
         yield* untilWaiting(3)
         yield* blocker("ROLLBACK")
         yield* Fiber.join(migration)
@@ -189,7 +191,7 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
       })
   )
 
-  it.scopedLive.each(["0.3.0", "0.4.0"] as const)(
+  it.live.each(["0.3.0", "0.4.0"] as const)(
     "is left as %s wrote it by a migration that is cut off before its last statement",
     (release) =>
       Effect.gen(function*() {
@@ -197,17 +199,17 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
         const before = dump()
         const blocker = yield* connect
         yield* blocker("BEGIN; INSERT INTO synod_actors.store_version VALUES (2)")
-        const migration = yield* Effect.fork(Effect.flip(migrate))
+        const migration = yield* Effect.forkChild(Effect.flip(migrate))
         yield* untilWaiting(1)
         yield* query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event_type = 'Lock'")
         yield* Fiber.join(migration)
         yield* blocker("ROLLBACK")
         expect(dump()).toBe(before)
-        expect(yield* Effect.zipRight(migrate, version)).toBe(2)
+        expect(yield* Effect.andThen(migrate, version)).toBe(2)
       })
   )
 
-  it.scopedLive("needs its owner, and keeps the owner and the rights of its routines", () =>
+  it.live("needs its owner, and keeps the owner and the rights of its routines", () =>
     Effect.gen(function*() {
       const { layer, migrate, query, version } = yield* restore("0.5.0")
       yield* query(`CREATE USER app; CREATE USER stranger; CREATE USER keeper;
@@ -228,7 +230,7 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
         .toEqual(["keeper", "keeper"])
     }))
 
-  it.scopedLive("is not completed by the migration if its restore is unfinished", () =>
+  it.live("is not completed by the migration if its restore is unfinished", () =>
     Effect.gen(function*() {
       const { layer, query, version } = yield* restore("0.3.0")
       yield* query("ALTER TABLE synod_actors.jobs DROP CONSTRAINT jobs_pkey")
@@ -238,7 +240,7 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
 
   const lost = `lost the rows of "synod_actors".actors,`
 
-  it.scopedLive("what running hosts have written after a TRUNCATE of all tables does not hide the loss", () =>
+  it.live("what running hosts have written after a TRUNCATE of all tables does not hide the loss", () =>
     Effect.gen(function*() {
       const { layer, query, truncate } = yield* restore("0.4.0")
       yield* truncate
@@ -250,7 +252,7 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
       expect(yield* startOf(layer())).toBe("started")
     }))
 
-  it.scopedLive("nor does a host that has started after it, if the store has had markers", () =>
+  it.live("nor does a host that has started after it, if the store has had markers", () =>
     Effect.gen(function*() {
       const { layer, query, truncate } = yield* restore("0.7.0")
       yield* truncate
@@ -258,12 +260,12 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
       expect(yield* startOf(layer())).toContain(lost)
     }))
 
-  it.scopedLive("an unfinished import is no loss, but a seal hides none", () =>
+  it.live("an unfinished import is no loss, but a seal hides none", () =>
     Effect.gen(function*() {
       const { layer, query, truncate } = yield* restore("0.4.0")
       yield* truncate
       const startWith = (owner: string) =>
-        Effect.zipRight(
+        Effect.andThen(
           query(`UPDATE synod_actors.partitions SET epoch = 2, owner = '${printable(owner)}'`),
           startOf(layer())
         )

@@ -32,16 +32,16 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
     })
   const withoutStandby = Effect.acquireRelease(
     Effect.suspend(() => Effect.orDie(requireAbsentStandby(server.port))),
-    () => Effect.zipRight(query("ALTER SYSTEM RESET synchronous_standby_names"), query("SELECT pg_reload_conf()"))
+    () => Effect.andThen(query("ALTER SYSTEM RESET synchronous_standby_names"), query("SELECT pg_reload_conf()"))
   )
   const detailOf = <A>(call: Effect.Effect<A, Error>) => Effect.map(Effect.flip(call), ({ message }) => message)
 
-  it.scopedLive("a store and a log that start before their server wait for it, and say why", () =>
+  it.live("a store and a log that start before their server wait for it, and say why", () =>
     Effect.gen(function*() {
       server.kill()
       const lines: Array<string> = []
       const layer = Layer.merge(storeOf(login(), "late"), PostgresLog.layerConnect(login()))
-      const starting = yield* Effect.fork(Effect.provide(Layer.build(layer), logged(lines)))
+      const starting = yield* Effect.forkChild(Effect.provide(Layer.build(layer), logged(lines)))
       const waits = () => lines.filter((line) => /the start waits.*ECONNREFUSED/.test(line)).length
       yield* Effect.repeat(Effect.void, { until: () => waits() > 0, schedule: often })
       yield* Effect.retry(Effect.try(server.restart), { times: 20, schedule: often })
@@ -49,7 +49,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
       expect(yield* store.commit([batch(0, 0, 1, put("actors", "ann", "1"))])).toEqual(["Committed"])
     }))
 
-  it.scopedLive("repeated statements leave no further backends while the standby is away, and succeed after it", () =>
+  it.live("repeated statements leave no further backends while the standby is away, and succeed after it", () =>
     quiet(Effect.gen(function*() {
       const options = { schema: "away", timeout: 400 }
       const context = yield* Layer.build(Layer.merge(
@@ -74,7 +74,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
           until: (all) => all.every((one) => one.includes("synchronous standby")),
           times: 20
         })
-        yield* Effect.repeatN(round, 3)
+        yield* Effect.repeat(round, { times: 3 })
         expect(yield* backends).toBeLessThanOrEqual(calls.length)
         expect(yield* Effect.retry(log.head, often)).toBe(0) // what the standby has stays readable
       }))
@@ -82,7 +82,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
         .toEqual([["Committed"], "100"])
     })))
 
-  it.scopedLive("statement_timeout does not make a shared pool confirm a commit that the standby lacks", () =>
+  it.live("statement_timeout does not make a shared pool confirm a commit that the standby lacks", () =>
     quiet(Effect.gen(function*() {
       yield* Effect.provide(PostgresActorStore.migrate({ schema: "hasty", partitions: 1 }), PgClient.layer(login()))
       yield* query("CREATE USER hasty SUPERUSER; ALTER ROLE hasty SET statement_timeout = '1s'")

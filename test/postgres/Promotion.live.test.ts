@@ -57,7 +57,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
   })
   afterAll(() => former?.stop())
 
-  it.scopedLive("stops the host of a former primary, until it reaches the new one", () =>
+  it.live("stops the host of a former primary, until it reaches the new one", () =>
     quiet(Effect.gen(function*() {
       const hostOf = yield* hostsOn(former, "bank")
       const [a, b] = [yield* hostOf("a"), yield* hostOf("b")]
@@ -85,7 +85,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
       expect(yield* a.run(ask(Account, "ann", new Balance()))).toBe(0)
     })))
 
-  it.scopedLive("lets a running host commit nothing on a copy while another one uses the original", () =>
+  it.live("lets a running host commit nothing on a copy while another one uses the original", () =>
     quiet(Effect.gen(function*() {
       const hostOf = yield* hostsOn(former, "led")
       const [a, b] = [yield* hostOf("a"), yield* hostOf("b")]
@@ -101,7 +101,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
     })))
 
   for (const behind of ["former", "promoted"] as const) {
-    it.scopedLive(`seals only the ${behind} server if that lacks a commit, although the pool reaches both`, () =>
+    it.live(`seals only the ${behind} server if that lacks a commit, although the pool reaches both`, () =>
       Effect.gen(function*() {
         const name = yield* address(former.port)
         const layer = Layer.provide(storeOf("a", name.port, behind), Network.layerMemory())
@@ -124,7 +124,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
           Effect.map(query(server, `SELECT owner FROM ${behind}.partitions WHERE partition = 0`), ([row]) => row.owner)
         expect(yield* commitAt(current, 1)).toBe("Committed")
         // the store logs the loss before it seals, and that statement gets a connection to the other server
-        const switching = Logger.add(Logger.make(() => moveTo(current)))
+        const switching = Logger.layer([Logger.make(() => moveTo(current))], { mergeWithExisting: true })
         yield* Effect.provide(Effect.timeoutOption(commitAt(stale, 2), 1_000), switching)
         expect([yield* commitAt(current, 2), yield* ownerAt(current)]).toEqual(["Committed", "1:a"])
         moveTo(stale)
@@ -133,10 +133,10 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
           expect.stringContaining("rolled back"),
           "1:a"
         ])
-      }).pipe(Effect.provide(Logger.remove(Logger.defaultLogger))))
+      }).pipe(Effect.provide(Logger.layer([]))))
   }
 
-  it.scopedLive("binds the statements of a shared log, and stops the machines of a former primary", () =>
+  it.live("binds the statements of a shared log, and stops the machines of a former primary", () =>
     quiet(Effect.gen(function*() {
       const nodeOf = (id: string) =>
         Effect.gen(function*() {
@@ -166,7 +166,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
         layerClient({ host: "127.0.0.1", port: name.port, database: "postgres", username: "bank" })
       )
       const { server, service } = yield* Effect.provide(logsOf({ schema: "sums" }), client)
-      const log = yield* Effect.zipLeft(service.open("bound"), server.look)
+      const log = yield* Effect.tap(service.open("bound"), server.look)
       const promoted = yield* Effect.acquireRelease(
         Effect.promise(() => start({ standbyOf: former })),
         (one) => Effect.sync(one.stop)
@@ -187,7 +187,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
       for (const request of requests) {
         yield* until(Effect.flip<unknown, Error, never>(request), ({ message }) => message.includes("new timeline"))
       }
-      expect(yield* Effect.eventually(Effect.zipRight(server.look, log.head))).toBe(0)
+      expect(yield* Effect.eventually(Effect.andThen(server.look, log.head))).toBe(0)
 
       move(b.name)
       yield* until(a.run(ClusterNode.health), ({ problems }) => problems.some((one) => one.includes("former primary")))
@@ -201,9 +201,9 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
     })))
 
   for (const [schema, ids] of [["alone", ["a"]], ["cluster", ["a", "b"]]] as const) {
-    it.scopedLive(`refuses a copy whose host has the name of a running one: ${schema}`, () => {
+    it.live(`refuses a copy whose host has the name of a running one: ${schema}`, () => {
       const lines: Array<string> = []
-      const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
+      const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
       return Effect.gen(function*() {
         const hostOf = (id: string, { port }: Server) => {
           const postgresUrl = `postgres://bank@127.0.0.1:${port}/postgres`
@@ -235,7 +235,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
     })
   }
 
-  it.scopedLive("keeps a node without a network from returning to a former primary", () =>
+  it.live("keeps a node without a network from returning to a former primary", () =>
     quiet(Effect.gen(function*() {
       const nodeOf = (node: string, port: number, timeout: number) =>
         Layer.build(Total.layer.pipe(
@@ -258,7 +258,7 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
       expect(yield* run(total)).toBe(0)
     })))
 
-  it.scopedLive("binds the reads and writes of a store, and recover lifts the refusal of machines", () =>
+  it.live("binds the reads and writes of a store, and recover lifts the refusal of machines", () =>
     quiet(Effect.gen(function*() {
       const layer = Layer.provide(storeOf("a", former.port, "bound"), Network.layerMemory())
       const store = Context.get(yield* Layer.build(layer), ActorStore)
@@ -283,13 +283,13 @@ describe.skipIf(binaries() === undefined)("the timeline of PostgreSQL", { concur
       expect([...(yield* server.look)!.notes.keys()]).toEqual(["#server/x"])
     })))
 
-  it.scopedLive("is not needed where the role may not read it, if the server may lose commits", () =>
+  it.live("is not needed where the role may not read it, if the server may lose commits", () =>
     quiet(Effect.gen(function*() {
       const open = Effect.map(
         Layer.build(Layer.provide(storeOf("a", former.port, "denied"), Network.layerMemory())),
         Context.get(ActorStore)
       )
-      const timelineAt = (store: Effect.Effect.Success<typeof open>) =>
+      const timelineAt = (store: Effect.Success<typeof open>) =>
         Effect.map(store.coordinate([], []), (view) => store.timelineOf!(view)?.number)
       const running = yield* open
       expect(yield* timelineAt(running)).toBe(1)

@@ -68,7 +68,7 @@ describe.skipIf(binaries() === undefined)("a logical replica", { concurrent: fal
     )
   }
 
-  it.scopedLive.each([["6cd13a3", "actors-postgres.sql"], ["385f6c4", "postgres.sql"]])(
+  it.live.each([["6cd13a3", "actors-postgres.sql"], ["385f6c4", "postgres.sql"]])(
     "follows a store of %s after migrate, and is served only without its subscription",
     ([version, file]) =>
       quiet(Effect.gen(function*() {

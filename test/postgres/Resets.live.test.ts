@@ -53,7 +53,7 @@ describe.skipIf(binaries() === undefined)("a database under running nodes", () =
   const nodeOn = (postgresUrl: string, secret = "the secret of the first nodes") =>
     start(on(Layer.merge(Total.layer, actors), { ...patient, postgresUrl, secret, listen: "127.0.0.1:0" }))
   const hasHalted = soon(Effect.map(ClusterNode.health, ({ isLive }) => expect(isLive).toBe(false)))
-  const use = Effect.zipRight(soon(isReady), Effect.all([count(), add()]))
+  const use = Effect.andThen(soon(isReady), Effect.all([count(), add()]))
 
   it("gets no lease from a client of its former log", async () => {
     const layer = PostgresLog.layerConnect(login(), { schema: "leases", timeout: "1 minute" })

@@ -1,7 +1,7 @@
 /** A start waits for its database, within a limit, and logs why. */
 import { Effect } from "effect"
 import { expect } from "vitest"
-import { sqlError } from "../../src/edition/Postgres.js"
+import { sqlError } from "../../src/postgres/client.js"
 import { reasonOf } from "../../src/postgres/sql.js"
 import { awaitDatabase, startMillisOf } from "../../src/postgres/start.js"
 import { logged } from "../network/logged.js"

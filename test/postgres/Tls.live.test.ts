@@ -1,7 +1,7 @@
 /** A connection has the protection that its settings say, or is refused with the cause. */
-import { SqlClient } from "@effect/sql/SqlClient"
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "@effect/vitest"
 import { Context, Effect, Layer, Redacted } from "effect"
+import { SqlClient } from "effect/sql/SqlClient"
 import { createPrivateKey } from "node:crypto"
 import { chownSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -225,7 +225,7 @@ describe.skipIf(binaries() === undefined)("TLS to PostgreSQL", { concurrent: fal
       for (const [server, outcome] of named.entries()) expect(yield* startOf(logOn(server))).toContain(outcome)
     }))
 
-  it.scopedLive("each new connection reads the files again", () =>
+  it.live("each new connection reads the files again", () =>
     Effect.gen(function*() {
       write("renewed", ca)
       const config = configOf(1, "user=scram&channel_binding=require&sslrootcert=@renewed")

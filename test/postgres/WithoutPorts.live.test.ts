@@ -75,7 +75,7 @@ describe.skipIf(binaries() === undefined)("nodes that talk through PostgreSQL", 
   it("name the setting if another node lacks it", async () => {
     const { urlOf } = await database()
     const lines: Array<string> = []
-    const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
+    const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
     for (const [id, network] of [["a", networks.tcp], ["b", networks.postgres]] as const) {
       const node = start(Layer.provide(on(greeter, { ...network, id, postgresUrl: urlOf(id) }), logger))
       await node.runPromise(Effect.void)

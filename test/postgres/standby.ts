@@ -16,7 +16,9 @@ export const requireAbsentStandby = (port: number) =>
     yield* admin.unsafe("ALTER SYSTEM SET synchronous_standby_names = 'absent'")
     yield* admin`SELECT pg_reload_conf()`
     let isWaiting = false
-    const probing = yield* Effect.fork(Effect.repeat(prober.unsafe(probe), { until: () => isWaiting, schedule: often }))
+    const probing = yield* Effect.forkChild(
+      Effect.repeat(prober.unsafe(probe), { until: () => isWaiting, schedule: often })
+    )
     const waiting = admin`SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query = ${probe}`
     yield* Effect.repeat(waiting, { until: (rows) => rows.length > 0, schedule: often })
     isWaiting = true

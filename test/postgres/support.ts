@@ -10,7 +10,7 @@ import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import { reasonOf } from "../../src/postgres/sql.js"
 import { quiet } from "../services/support.js"
 
-export const storeOf = (config: PgClient.PgClientConfig, schema?: string) =>
+export const storeOf = (config: PgClient.PgPoolConfig, schema?: string) =>
   PostgresActorStore.layerConnect(config, { node: "a", schema, partitions: 2, timeout: "1 minute" }).pipe(
     Layer.provide(Network.layerMemory())
   )
@@ -25,7 +25,7 @@ export const users = {
   logMigration: Layer.effectDiscard(PostgresLog.migrate())
 }
 
-export const withClient = (user: keyof typeof users, config: PgClient.PgClientConfig): Layer.Layer<never, Error> =>
+export const withClient = (user: keyof typeof users, config: PgClient.PgPoolConfig): Layer.Layer<never, Error> =>
   Layer.provide(users[user] as Layer.Layer<never, Error, PgClient.PgClient>, PgClient.layer(config))
 
 /** "started", or the reason why not. */

@@ -3,7 +3,7 @@
  * values.
  */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { encode } from "synod/core/Canonical"
 import type { NodeId } from "synod/core/NodeId"
 import * as NodeIds from "synod/core/NodeId"

@@ -17,7 +17,7 @@ const folderOf = (version: string) => Effect.tap(emptyFolder, (folder) => unpack
 
 it("there is a released version", () => expect(versions).toContain("7ab07b2"))
 
-it.scopedLive("this version can write the data for the tests of the next one", () =>
+it.live("this version can write the data for the tests of the next one", () =>
   quiet(Effect.gen(function*() {
     const folder = yield* emptyFolder
     yield* write(folder)
@@ -26,7 +26,7 @@ it.scopedLive("this version can write the data for the tests of the next one", (
   })))
 
 describe.each(versions)("data that %s wrote", (version) => {
-  it.scopedLive.each(["raft", "multi-paxos", "pbft"] as const)(
+  it.live.each(["raft", "multi-paxos", "pbft"] as const)(
     "are opened completely, and can be extended: %s",
     (algorithm) =>
       quiet(Effect.gen(function*() {
@@ -37,7 +37,7 @@ describe.each(versions)("data that %s wrote", (version) => {
       }))
   )
 
-  it.scopedLive("keep the tokens of locks and the balances of transactions", () =>
+  it.live("keep the tokens of locks and the balances of transactions", () =>
     quiet(Effect.gen(function*() {
       const folder = yield* folderOf(version)
       expect(yield* takeLock(folder)).toBeGreaterThan(readToken(folder))

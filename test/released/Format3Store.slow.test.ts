@@ -23,7 +23,7 @@ const openings = {
 
 for (const [how, [name, prepare]] of Object.entries(openings)) {
   story(`each payment counts once, and its key expires, after ${how}`, function*(stage) {
-    yield* Effect.zipRight(thaw(stage, "6cd13a3/payments"), prepare(stage))
+    yield* Effect.andThen(thaw(stage, "6cd13a3/payments"), prepare(stage))
     const host = yield* stage.start(name, program.layer({ keyLifetime }))
     expect(yield* host.run(program.payAll)).toEqual(answers)
     yield* Effect.sleep(10_000)
@@ -33,7 +33,7 @@ for (const [how, [name, prepare]] of Object.entries(openings)) {
     expect(yield* keysAt(host, "jobs")).toEqual([])
 
     // the age of the keys outlasts a restart
-    yield* Effect.zipRight(Effect.delay(host.stop, 600_000), stage.start(host, program.layer({ keyLifetime })))
+    yield* Effect.andThen(Effect.delay(host.stop, 600_000), stage.start(host, program.layer({ keyLifetime })))
     expect(yield* host.run(program.payAll)).toEqual(answers)
     expect(yield* host.run(program.sum)).toBe(32)
     expect(yield* host.run(program.balance("clock"))).toBeGreaterThanOrEqual(3)

@@ -43,7 +43,7 @@ sweepStory("they go once, in the first seconds", function*(office, scans) {
 })
 
 sweepStory("they go after a restore", function*(office) {
-  yield* Effect.zipRight(thaw(office, "2c06835/deleted-actors"), office.restore)
+  yield* Effect.andThen(thaw(office, "2c06835/deleted-actors"), office.restore)
   const a = yield* hostOf(office, "a")
   yield* Effect.sleep(10_000)
   const { env: { store } } = yield* a.run(synod.DurableActors.DurableActors)
@@ -68,7 +68,7 @@ sweepStory("a sweep that 0.8.0 has finished is not repeated", function*(office, 
 sweepStory("a new store needs no sweep", function*(office, scans) {
   for (const name of "ab") {
     const host = yield* hostOf(office, name)
-    yield* Effect.zipRight(host.run(close("ann")), Effect.delay(host.stop, 10_000))
+    yield* Effect.andThen(host.run(close("ann")), Effect.delay(host.stop, 10_000))
   }
   expect(scans()).toBe(0)
 })

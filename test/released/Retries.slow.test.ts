@@ -23,7 +23,7 @@ const billing = (plans, settings = {}) => {
 
 /** Opens a store, and waits until its dead host is gone and its job has ended. */
 function* finishJob(stage, name, program, prepare = Effect.void) {
-  yield* Effect.zipRight(thaw(stage, name), prepare)
+  yield* Effect.andThen(thaw(stage, name), prepare)
   const host = yield* stage.start("new", program.layer)
   yield* Effect.sleep(60_000)
   const [log, result, letters] = yield* host.run(Effect.all([program.read("log"), program.read("y"), program.letters]))

@@ -1,6 +1,6 @@
 /** The executions, the queues and the relay of the SQL inbox that hosts of 0.5.0 to 0.7.0 have left. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { Effect, Schema } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { DurableActors } from "synod/durable"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { makeScrape } from "synod/durable/actors/internal/admin/scrape"
@@ -61,9 +61,9 @@ describe.each(withQueues)("a queue of %s", (_, commit) => {
   const queue = PersistedQueue.make({ name: "items", schema: Schema.Number })
   const take = (f, options?) => Effect.flatMap(queue, (items) => Effect.timeout(items.take(f, options), "5 minutes"))
   const offer = (n) => Effect.flatMap(queue, (items) => items.offer(n, { id: "new" }))
-  const giveUp = (n) => Effect.zipRight(offer(n), Effect.flip(take(() => Effect.fail("down"), { maxAttempts: 1 })))
+  const giveUp = (n) => Effect.andThen(offer(n), Effect.flip(take(() => Effect.fail("down"), { maxAttempts: 1 })))
   const open = (office, name) =>
-    Effect.zipRight(thaw(office, `${commit}/${name}`), office.start("new", DurableActors.layer([ActorQueues.store()])))
+    Effect.andThen(thaw(office, `${commit}/${name}`), office.start("new", DurableActors.layer([ActorQueues.store()])))
   const sorted = (numbers) => numbers.toSorted((a, b) => a - b)
 
   story("gives each item once, also the two that its killed host had taken", function*(office) {
@@ -76,9 +76,9 @@ describe.each(withQueues)("a queue of %s", (_, commit) => {
   for (const [name, count] of [["given-up-items", 20], ["given-up-after-letters", 22]]) {
     story(`makes a dead letter of each item that was given up: ${name}`, function*(office) {
       const host = yield* open(office, name)
-      const letters = yield* host.run(Effect.zipRight(giveUp(count), Effect.delay(deadLetters, 10_000)))
+      const letters = yield* host.run(Effect.andThen(giveUp(count), Effect.delay(deadLetters, 10_000)))
       expect(letters).toHaveLength(count + 1)
-      const retry = ({ key }) => Effect.zipRight(DurableActors.resend(key), take(Effect.succeed))
+      const retry = ({ key }) => Effect.andThen(DurableActors.resend(key), take(Effect.succeed))
       expect(sorted(yield* host.run(Effect.forEach(letters, retry)))).toEqual(range(count + 1))
     })
   }
@@ -87,8 +87,8 @@ describe.each(withQueues)("a queue of %s", (_, commit) => {
 // a type with the Schemas of that relay has written this store
 story("a host takes over the inbox from a relay of 0.7.0", function*(office) {
   const database = makeTable()
-  yield* Effect.zipRight(database.table.claim("of 0.7.0"), thaw(office, "95b108a/relay"))
-  const web = yield* Effect.zipRight(
+  yield* Effect.andThen(database.table.claim("of 0.7.0"), thaw(office, "95b108a/relay"))
+  const web = yield* Effect.andThen(
     office.host("a", [], { actors: [relayOf(database, 3_600_000)] }),
     office.caller("web")
   )

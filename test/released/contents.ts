@@ -21,12 +21,12 @@ import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
 
 class Stock extends ReplicatedStateMachine.Tag()("stock", {
-  command: Schema.Union(
+  command: Schema.Union([
     Schema.TaggedStruct("Receive", { item: Schema.String, count: Schema.Int, note: Schema.optional(Schema.String) }),
     Schema.TaggedStruct("Ship", { item: Schema.String, count: Schema.Int })
-  ),
+  ]),
   result: Schema.Int,
-  state: Schema.Record({ key: Schema.String, value: Schema.Int }),
+  state: Schema.Record(Schema.String, Schema.Int),
   initial: {},
   apply: (state, { _tag, count, item }) => {
     const left = (state[item] ?? 0) + (_tag === "Receive" ? count : -count)

@@ -1,6 +1,6 @@
 /** The programs that have written the stores of `frozenStores.ts`. Their Schemas must stay as they are. */
-import { Workflow } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { Workflow } from "effect/workflow"
 import { Actor, DurableActor, DurableActors } from "synod/durable"
 import { range, together } from "../durable/actors/stage.js"
 import { all } from "../durable/actors/worker.js"
@@ -87,7 +87,7 @@ export const accounts = (afterCall = Effect.void) => {
     Add: (sum) => sum + 1,
     Repeat: (sum) => (self.remind("repeated", { every: 160_000 }, new Add()), sum),
     Balance: (sum) => Actor.reply(sum, sum)
-  }), { Work: ({ to }) => Effect.zipRight(call("tell", to, new Add()), afterCall) })
+  }), { Work: ({ to }) => Effect.andThen(call("tell", to, new Add()), afterCall) })
   const balance = (id) => call("ask", id, new Balance())
   const pay = (n) =>
     call("ask", `${n}`, new Pay({ name: `${n}`, to: `${(3 * n + 1) % 8}`, after: 300_000 }), { key: `${n}` })
@@ -129,7 +129,7 @@ export const debits = (office, afterDebit = Effect.void) => {
     .on({ Add: (sum, { amount }) => Actor.reply(sum + amount, sum + amount) })
   const add = (id, amount) => Effect.flatMap(DurableActor.ref(Sum, id), DurableActor.ask(new Add({ amount })))
   const layer = body(function*(id) {
-    const debit = Effect.zipRight(Effect.orDie(add(id, -5)), id.startsWith("slow") ? afterDebit : Effect.void)
+    const debit = Effect.andThen(Effect.orDie(add(id, -5)), id.startsWith("slow") ? afterDebit : Effect.void)
     yield* Workflow.withCompensation(office.step("debit", debit), () => Effect.orDie(add(id, 5)))
     yield* office.step("pay", id.startsWith("broken") ? Effect.die("a bug") : Effect.void)
     return yield* wait("go")

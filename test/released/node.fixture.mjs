@@ -3,8 +3,8 @@
 // The parent sends `{ id, name, args }` for one of the `commands`, and gets `{ id, value }` or `{ id, error }`. It also gets
 // `{ began, key }` for each attempt of an activity, a task or a held part of a transaction.
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Activity, DurableClock, DurableDeferred, Workflow } from "@effect/workflow"
-import { Cause, Effect, Exit, Layer, Runtime, Schedule, Schema } from "effect"
+import { Effect, Schema, Schedule, Runtime, Exit, Cause, Layer } from "effect"
+import { Workflow, DurableDeferred, Activity, DurableClock } from "effect/workflow"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
 
@@ -29,7 +29,7 @@ if (leavesWork) {
 const begin = (began, key) => Effect.sync(() => process.send({ began, key }))
 const hold = leavesWork ? Effect.never : Effect.void
 
-const Entries = Schema.Array(Schema.Tuple(Schema.String, Schema.Int))
+const Entries = Schema.Array(Schema.Tuple([Schema.String, Schema.Int]))
 class Book
   extends Actor.Request("Book", { payload: { name: Schema.String, cents: Schema.Int }, success: Schema.Void })
 {}
@@ -50,7 +50,7 @@ const Account = DurableActor.make("Account", {
   initial: () => []
 }).on((self) => ({
   *Book(entries, { cents, name }) {
-    if (self.id.startsWith("slow")) yield* Effect.zipRight(begin(`part of ${name}`), hold)
+    if (self.id.startsWith("slow")) yield* Effect.andThen(begin(`part of ${name}`), hold)
     return Actor.reply(undefined, [...entries, [name, cents]])
   },
   Read: (entries) => Actor.reply(entries, entries),
@@ -69,11 +69,10 @@ const call = (how, id, message, key) =>
 
 const note = (name, key) => Effect.orDie(call("ask", "notes", new Book({ name, cents: 0 }), key))
 
-const Trip = Workflow.make({
-  name: "Trip",
-  payload: { id: Schema.String },
-  idempotencyKey: ({ id }) => id,
-  success: Schema.String
+const Trip = Workflow.make("Trip", {
+payload: { id: Schema.String },
+idempotencyKey: ({ id }) => id,
+success: Schema.String
 })
 const Go = DurableDeferred.make("go", { success: Schema.String })
 
@@ -129,7 +128,7 @@ const commands = {
 }
 
 const serve = Effect.gen(function*() {
-  const run = Runtime.runPromiseExit(yield* Effect.runtime())
+  const run = Runtime.runPromiseExit(yield* Effect.context())
   process.on("message", async ({ args, id, name }) => {
     const exit = await run(commands[name](...args))
     process.send(Exit.isSuccess(exit) ? { id, value: exit.value } : { id, error: Cause.pretty(exit.cause) })
@@ -149,4 +148,4 @@ const node = Layer.merge(Layer.provideMerge(trips, actors), KeyValue.layer).pipe
 
 // a node must not outlive its test
 process.on("disconnect", () => process.exit(1))
-NodeRuntime.runMain(Effect.provide(serve, node), { teardown: (exit) => process.exit(Exit.isInterrupted(exit) ? 0 : 1) })
+NodeRuntime.runMain(Effect.provide(serve, node), { teardown: (exit) => process.exit(Exit.hasInterrupts(exit) ? 0 : 1) })

@@ -1,7 +1,7 @@
 /** The runbook's recipe for deleting a customer, judged by a search of the database. */
-import * as RateLimiter from "@effect/experimental/RateLimiter"
-import { Activity, DurableQueue } from "@effect/workflow"
 import { Effect, Layer, Schema } from "effect"
+import * as RateLimiter from "effect/persistence/RateLimiter"
+import { Activity, DurableQueue } from "effect/workflow"
 import { execFileSync } from "node:child_process"
 import * as fs from "node:fs"
 import { join } from "node:path"
@@ -15,7 +15,7 @@ import { call, refusal } from "../cli/support.js"
 import { folder } from "../durable/actors/actor-node/live.js"
 import { soon, startReady } from "../durable/actors/operations/services.js"
 import { body, declare, start } from "../durable/workflows/office.js"
-import { repository } from "../edition/repository.js"
+import { repository } from "../repository.js"
 
 /** The page says "ann", which other words contain too. */
 const customer = "Zacharias7Q"

@@ -1,6 +1,6 @@
 /** `bank.js` of the runbook. Each account records its transfers, so that a lost or repeated one shows. */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Effect, Runtime, Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { existsSync } from "node:fs"
 import { createServer } from "node:http"
 import process from "node:process"
@@ -51,7 +51,7 @@ const transfer = (path: string) => {
 }
 
 const program = Effect.gen(function*() {
-  const run = Runtime.runPromise(yield* Effect.runtime<DurableActors.DurableActors>())
+  const run = Effect.runPromiseWith(yield* Effect.context<DurableActors.DurableActors>())
   createServer(async (request, response) => response.end(await run(transfer(request.url!))))
     .listen(Number(BANK_PORT), "127.0.0.1")
   return yield* Effect.never

@@ -1,7 +1,7 @@
 /** Access to the HTTP interface of a node with tokens and certificates. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import * as Https from "node:https"
 import { tmpdir } from "node:os"
@@ -25,7 +25,7 @@ const tokens = [
 const as = (name: string) => ({ authorization: `Bearer ${tokens.find((one) => one.name === name)!.token}` })
 
 const serveTokens = Effect.suspend(() =>
-  serveStore({}, { tokens: Either.getOrThrow(Tokens.parse(JSON.stringify(tokens))) })
+  serveStore({}, { tokens: Result.getOrThrow(Tokens.parse(JSON.stringify(tokens))) })
 )
 
 const routes = [
@@ -37,7 +37,7 @@ const routes = [
 ]
 
 describe("access by tokens", () => {
-  it.scopedLive("each route of the contract refuses a request without a valid token", () =>
+  it.live("each route of the contract refuses a request without a valid token", () =>
     quiet(Effect.gen(function*() {
       const { ask, store } = yield* serveTokens
       yield* store.put("a", "1")
@@ -56,7 +56,7 @@ describe("access by tokens", () => {
       assert.strictEqual((yield* ask("GET", "/kv/a", undefined, as("operator"))).status, 200)
     })))
 
-  it.scopedLive("a token permits only its roles, and only for its prefixes", () =>
+  it.live("a token permits only its roles, and only for its prefixes", () =>
     quiet(Effect.gen(function*() {
       const { ask, store } = yield* serveTokens
       const { lease } = yield* store.leases.grant("1 minute")
@@ -106,7 +106,7 @@ describe("access by tokens", () => {
       assert.deepEqual(outcomes.map(({ _tag }: { _tag: string }) => _tag), ["Put", "Forbidden", "Get"])
     })))
 
-  it.scopedLive("tokens and HTTPS certificates come from files, which are read again after changes", () =>
+  it.live("tokens and HTTPS certificates come from files, which are read again after changes", () =>
     quiet(Effect.gen(function*() {
       const folder = yield* Effect.acquireRelease(
         Effect.sync(() => mkdtempSync(join(tmpdir(), "synod-access-"))),
@@ -128,7 +128,7 @@ describe("access by tokens", () => {
       const { port, server } = yield* serveStore({}, { tokens: secrets.tokens, certificates: secrets.certificates })
       yield* Secrets.follow(config, secrets, { onCertificates: server.renew })
       const status = (name: string, client: object = member) =>
-        Effect.async<number | string>((resume) => {
+        Effect.callback<number | string>((resume) => {
           const options = {
             port,
             path: "/health/live",
@@ -154,7 +154,7 @@ describe("access by tokens", () => {
     })))
 
   it("an error in the tokens is described without showing the token", () => {
-    const problem = (text: string) => Either.getOrElse(Either.flip(Tokens.parse(text)), () => "accepted")
+    const problem = (text: string) => Result.getOrElse(Result.flip(Tokens.parse(text)), () => "accepted")
     assert.strictEqual(problem("[]"), "has no token")
     assert.match(problem("{"), /^is not a JSON array of tokens\. Write/)
     assert.strictEqual(problem(JSON.stringify([tokens[0], tokens[0]])), "has the same token twice")

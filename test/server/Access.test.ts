@@ -1,18 +1,19 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Either, Fiber, Option, TestClock } from "effect"
+import { Effect, Option, Result } from "effect"
+import { TestClock } from "effect/testing"
 import { Tokens } from "synod/cluster/http/tokens"
 import { whilePermitted } from "synod/server/security/access"
 
 it.effect("a claim whose client has left ends, and stops watching the tokens", () =>
   Effect.gen(function*() {
     const token = "secret".repeat(5)
-    const tokens = Either.getOrThrow(Tokens.parse(JSON.stringify([{ name: "a", token, grants: [{ role: "admin" }] }])))
+    const tokens = Result.getOrThrow(Tokens.parse(JSON.stringify([{ name: "a", token, grants: [{ role: "admin" }] }])))
     const request = { method: "POST", url: "/locks/a", headers: { authorization: `Bearer ${token}` } }
-    const served = yield* Effect.forkDaemon(whilePermitted(tokens, () => Effect.never)(request))
+    const served = yield* Effect.forkDetach(whilePermitted(tokens, () => Effect.never)(request))
     yield* TestClock.adjust(5)
     assert.strictEqual(tokens.listeners.size, 1)
-    yield* Fiber.interruptFork(served)
+    yield* Effect.sync(() => served.interruptUnsafe())
     yield* TestClock.adjust(1_000)
-    assert.isTrue(Option.isSome(yield* Fiber.poll(served)))
+    assert.isTrue(Option.isSome(yield* Effect.sync(() => Option.fromUndefinedOr(served.pollUnsafe()))))
     assert.strictEqual(tokens.listeners.size, 0)
   }))

@@ -19,13 +19,13 @@ const three = (algorithm: "raft" | "multi-paxos") =>
   })
 
 for (const algorithm of ["raft", ...inSoak("multi-paxos" as const)] as const) {
-  it.scopedLive(`${algorithm}: a transfer answers with the new leader`, () =>
+  it.live(`${algorithm}: a transfer answers with the new leader`, () =>
     Effect.gen(function*() {
       const [a] = yield* three(algorithm)
       for (const to of "bca") assert.strictEqual((yield* ask("POST", `${a}/leader?to=${to}`)).leader, to)
     }))
 
-  it.scopedLive(`${algorithm}: a removal can be undone`, () =>
+  it.live(`${algorithm}: a removal can be undone`, () =>
     Effect.gen(function*() {
       const [a, , c] = yield* three(algorithm)
       yield* ask("DELETE", `${a}/members/c`)
@@ -35,7 +35,7 @@ for (const algorithm of ["raft", ...inSoak("multi-paxos" as const)] as const) {
       yield* eventually(Effect.map(ask("GET", `${c}/status`), ({ problem }) => !problem))
     }))
 
-  it.scopedLive(`${algorithm}: a removed member says so everywhere, and removing it again changes nothing`, () => {
+  it.live(`${algorithm}: a removed member says so everywhere, and removing it again changes nothing`, () => {
     const lines: Array<string> = []
     const logger = Logger.make(({ message }) => void lines.push(String(message)))
     return Effect.gen(function*() {
@@ -57,6 +57,6 @@ for (const algorithm of ["raft", ...inSoak("multi-paxos" as const)] as const) {
       const complaint = () => lines.slice(since).find((line) => line.startsWith("c: cannot serve"))
       yield* eventually(Effect.sync(() => complaint() !== undefined))
       assert.include(complaint(), "was removed from the cluster")
-    }).pipe(Effect.provide(Logger.replace(Logger.defaultLogger, logger)))
+    }).pipe(Effect.provide(Logger.layer([logger])))
   })
 }

@@ -13,7 +13,7 @@ import { fakeNetwork, fakeStore } from "./fakeStore.js"
 const serving = Effect.gen(function*() {
   const folder = yield* temporary
   const lifetime = yield* Effect.acquireRelease(Scope.make(), Scope.close)
-  const { data, flush, write } = yield* Scope.extend(DiskMap.engine.open(folder), lifetime)
+  const { data, flush, write } = yield* Scope.provide(DiskMap.engine.open(folder), lifetime)
   // more than the buffers of a connection hold
   for (let i = 0; i < 400; i++) write(() => data.set(`key ${i}`, "x".repeat(100_000)))
   yield* flush // changes that are still in memory stay readable
@@ -30,13 +30,13 @@ const serving = Effect.gen(function*() {
     maxInFlight: 64
   })
   const get = (path: string) =>
-    Effect.async<Http.IncomingMessage>((resume) => {
+    Effect.callback<Http.IncomingMessage>((resume) => {
       Http.get({ host: "127.0.0.1", port, path, agent: false }, (response) => resume(Effect.succeed(response)))
     })
   return { get, lifetime, versions }
 })
 
-it.scopedLive("a member sends 16 backups at a time, and one that its client gives up makes room", () =>
+it.live("a member sends 16 backups at a time, and one that its client gives up makes room", () =>
   Effect.gen(function*() {
     const { get, versions } = yield* serving
     const responses = yield* Effect.replicateEffect(get("/backup"), 17)
@@ -47,15 +47,15 @@ it.scopedLive("a member sends 16 backups at a time, and one that its client give
     expect(versions.some((version) => !version.isOpen())).toBe(true)
   }))
 
-it.scopedLive("a backup whose state is replaced ends with a broken connection, and without its last line", () =>
+it.live("a backup whose state is replaced ends with a broken connection, and without its last line", () =>
   Effect.gen(function*() {
     const { get, lifetime } = yield* serving
     const response = yield* get("/backup")
     expect(response.statusCode).toBe(200)
-    yield* Effect.async((resume) => void response.once("readable", () => resume(Effect.void)))
+    yield* Effect.callback((resume) => void response.once("readable", () => resume(Effect.void)))
     yield* Scope.close(lifetime, Exit.void)
     let text = ""
-    yield* Effect.async((resume) => {
+    yield* Effect.callback((resume) => {
       response.on("error", () => {}).on("close", () => resume(Effect.void))
       response.setEncoding("utf8").on("data", (piece: string) => void (text += piece))
     })

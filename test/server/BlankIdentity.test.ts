@@ -8,7 +8,7 @@ import * as Network from "synod/network/Network"
 import { Identity } from "../../src/server/identity.js"
 import { adjust, settle } from "../virtualTime.js"
 
-it.scoped("a blank member that greets in vain hears the heartbeats of a restored cluster, and none of its data", () =>
+it.effect("a blank member that greets in vain hears the heartbeats of a restored cluster, and none of its data", () =>
   Effect.gen(function*() {
     const network = yield* Network.Network
     const heard: Array<string> = []
@@ -33,7 +33,7 @@ it.scoped("a blank member that greets in vain hears the heartbeats of a restored
     expect(heard).toEqual(["Heartbeat", "Beat"])
   }).pipe(Effect.scoped, Effect.provide(Network.layerMemory())))
 
-it.scoped("a change of the identity is stored when the disk works again", () =>
+it.effect("a change of the identity is stored when the disk works again", () =>
   Effect.gen(function*() {
     const written: Array<object> = []
     let failures = 3
@@ -44,6 +44,6 @@ it.scoped("a change of the identity is stored when the disk works again", () =>
     const identity = new Identity(config, { backup }, yield* Queue.unbounded<object>())
     yield* identity.declare(yield* Network.Network)
     identity.skipped(7)
-    yield* Effect.repeatN(adjust("1 second"), 9)
+    yield* Effect.repeat(adjust("1 second"), { times: 9 })
     expect(written).toEqual([{ backup: { ...backup, skippedTo: 7 } }])
   }).pipe(Effect.scoped, Effect.provide(Network.layerMemory())))

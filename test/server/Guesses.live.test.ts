@@ -1,13 +1,13 @@
 /** Law: input that a node would ignore or guess is refused, with its true cause. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Either } from "effect"
+import { Effect, Result } from "effect"
 import { Tokens } from "synod/cluster/http/tokens"
 import { certificatesIn } from "synod/core/internal/certificates"
 import { parseFile } from "synod/server/config"
 import { quiet } from "../services/support.js"
 import { serveStore } from "./realStore.js"
 
-it.scopedLive("a refusal names its cause", () =>
+it.live("a refusal names its cause", () =>
   quiet(Effect.gen(function*() {
     const { ask, store } = yield* serveStore()
     yield* store.put("half", "\ud800")
@@ -26,7 +26,7 @@ it.scopedLive("a refusal names its cause", () =>
     expect((yield* ask("GET", "/kv/half")).json().value).toBe("\ud800")
   })))
 
-it.scopedLive("a watch from a future revision reports the present one, and begins where it was asked to", () =>
+it.live("a watch from a future revision reports the present one, and begins where it was asked to", () =>
   quiet(Effect.gen(function*() {
     const { origin, store } = yield* serveStore()
     yield* store.put("k", "1")
@@ -43,8 +43,8 @@ it.scopedLive("a watch from a future revision reports the present one, and begin
 it.effect("a file that repeats a field is refused", () =>
   Effect.gen(function*() {
     const fileOf = (rest: string) => `[{"name":"y","token":"${":".repeat(16)}","grants":[{"role":"write"${rest}}]}]`
-    expect(Either.isRight(Tokens.parse(fileOf(`,"prefix":"y/"`)))).toBe(true)
-    expect(Either.getOrThrow(Either.flip(Tokens.parse(fileOf(`,"prefix":"y/","prefix":""`))))).toContain("two fields")
+    expect(Result.isSuccess(Tokens.parse(fileOf(`,"prefix":"y/"`)))).toBe(true)
+    expect(Result.getOrThrow(Result.flip(Tokens.parse(fileOf(`,"prefix":"y/","prefix":""`))))).toContain("two fields")
     expect((yield* Effect.flip(parseFile("f", `{"id":"a","id":"b"}`))).message).toContain("two fields")
   }))
 

@@ -3,7 +3,7 @@ import { expect, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import { type Request, writerOf } from "synod/server/http/routing"
 import { LockQueue } from "synod/server/routes/lockQueue"
 import * as Streams from "synod/server/routes/streams"
@@ -14,13 +14,13 @@ import * as KeyValue from "synod/services/KeyValue"
 const request = { headers: {} } as Request
 
 /** Lets other fibers run until they wait. */
-const settled = Effect.repeatN(Effect.yieldNow(), 300)
+const settled = Effect.repeat(Effect.yieldNow, { times: 300 })
 
 const open = () => {
   const local = sole(KeyValue.KeyValue.machine, 4)
   const replica = {
     ...local,
-    propose: (command) => Effect.async((resume) => local.unsafePropose(command, resume))
+    propose: (command) => Effect.callback((resume) => local.unsafePropose(command, resume))
   } as KeyValue.KeyValueService["replica"]
   const store = KeyValue.make(replica)
   const source = {
@@ -42,15 +42,15 @@ const dataOf = (response) => {
   return Effect.as(Effect.forkScoped(writerOf(response)(collect)), data)
 }
 
-it.scoped("law: writes of other keys wake no watch, observer or claim, and leave none behind", () =>
+it.effect("law: writes of other keys wake no watch, observer or claim, and leave none behind", () =>
   Effect.gen(function*() {
     const { source, store, writeOthers } = open()
     const queue = new LockQueue(store)
     const claim = Effect.flatMap(store.leases.grant("1 minute"), ({ lease }) => queue.enter("lock", lease, ""))
     const first = yield* claim
     const second = yield* claim
-    const turn = yield* Effect.fork(queue.turn("lock", second.lease))
-    const direct = yield* Effect.fork(Stream.runHead(store.watch({ prefix: "lock/" })))
+    const turn = yield* Effect.forkChild(queue.turn("lock", second.lease))
+    const direct = yield* Effect.forkChild(Stream.runHead(store.watch({ prefix: "lock/" })))
     const watched = yield* Effect.flatMap(Streams.watch(source, request, { prefix: "lock/" }), dataOf)
     const observed = yield* Effect.flatMap(Streams.observe(source, request, queue, "lock"), dataOf)
     yield* settled
@@ -71,7 +71,7 @@ it.scoped("law: writes of other keys wake no watch, observer or claim, and leave
     expect(observed).toEqual([first, second].map((leader) => ({ key: "lock", leader })))
   }))
 
-it.scoped("law: the periodic progress of an idle watch is the revision of the store", () =>
+it.effect("law: the periodic progress of an idle watch is the revision of the store", () =>
   Effect.gen(function*() {
     const { source, writeOthers } = open()
     const now = yield* Effect.flatMap(Streams.watch(source, request, { key: "mine" }), dataOf)

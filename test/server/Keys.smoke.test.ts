@@ -26,7 +26,7 @@ const eventsUntil = (url: string, last: string, headers: Record<string, string> 
   })
 
 describe("the routes for many keys", () => {
-  it.scopedLive("list keys page by page, and name the invalid field of a query", () =>
+  it.live("list keys page by page, and name the invalid field of a query", () =>
     quiet(Effect.gen(function*() {
       const { ask } = yield* serveStore()
       for (const key of ["a%2F2", "a%2F1", "b", "a%2F%C3%BC"]) yield* ask("PUT", `/kv/${key}`, "v")
@@ -44,7 +44,7 @@ describe("the routes for many keys", () => {
       assert.include(wrong.text, "a limit is a whole number from 1 to 10000")
     })))
 
-  it.scopedLive("list all keys without a limit, or refuse", () =>
+  it.live("list all keys without a limit, or refuse", () =>
     quiet(Effect.gen(function*() {
       const { ask, store } = yield* serveStore()
       yield* store.transact({
@@ -57,7 +57,7 @@ describe("the routes for many keys", () => {
       assert.include(refused.text, "the 1503 keys with this prefix do not fit into one answer; add limit=1000")
     })))
 
-  it.scopedLive("watch keys, continue after the last event, and report a compacted revision", () =>
+  it.live("watch keys, continue after the last event, and report a compacted revision", () =>
     quiet(Effect.gen(function*() {
       const { ask, origin, server, store } = yield* serveStore({ watchCapacity: 10 })
       yield* ask("PUT", "/kv/a", "1")
@@ -83,7 +83,7 @@ describe("the routes for many keys", () => {
       assert.include(yield* Effect.promise(() => open.text()), `data: {"revision":43}`)
     })))
 
-  it.scopedLive("execute transactions, and refuse an invalid one before execution", () =>
+  it.live("execute transactions, and refuse an invalid one before execution", () =>
     quiet(Effect.gen(function*() {
       const { ask } = yield* serveStore()
       yield* ask("PUT", "/kv/a", "1")
@@ -122,7 +122,7 @@ describe("the routes for many keys", () => {
       assert.strictEqual((yield* ask("GET", "/kv/a")).status, 404)
     })))
 
-  it.scopedLive("keep bytes with their content type, and delete keys with their lease", () =>
+  it.live("keep bytes with their content type, and delete keys with their lease", () =>
     quiet(Effect.gen(function*() {
       const { ask, origin } = yield* serveStore()
       const { lease } = (yield* ask("POST", "/leases", `{"ttl":60}`)).json()
@@ -150,7 +150,7 @@ describe("the routes for many keys", () => {
     })))
 })
 
-it.scopedLive("law: pipelined requests take effect in their order", () =>
+it.live("law: pipelined requests take effect in their order", () =>
   quiet(Effect.gen(function*() {
     const { port } = yield* serveStore()
     const request = (method: string, rest = "\r\n") => `${method} /kv/colour HTTP/1.1\r\nHost: x\r\n${rest}`
@@ -161,7 +161,7 @@ it.scopedLive("law: pipelined requests take effect in their order", () =>
     assert.strictEqual(statuses?.join(), "200,200,200,200,404,200,200,200,200,404")
   })))
 
-it.scopedLive("law: a pipelined write that finds no room to wait is refused, and is not executed", () =>
+it.live("law: a pipelined write that finds no room to wait is refused, and is not executed", () =>
   quiet(Effect.gen(function*() {
     const { port, store } = yield* serveStore({}, { maxInFlight: 2 })
     const put = (key: number) =>

@@ -64,7 +64,7 @@ const cluster = (algorithm: typeof algorithms[number]) =>
   })
 
 describe.each(sized(["raft"] as const, algorithms))("synod node over %s", (algorithm) => {
-  it.scopedLive(
+  it.live(
     "accepts the largest value on every route, and names the limit when it refuses a larger value or a full store",
     () =>
       Effect.gen(function*() {

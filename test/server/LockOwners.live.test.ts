@@ -1,7 +1,8 @@
 /** Locks leave ordinary keys alone, and leases belong to the tokens that requested them. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Either, Fiber, Option, Random } from "effect"
+import { Effect, Fiber, Option, Result } from "effect"
 import { Tokens } from "synod/cluster/http/tokens"
+import * as OldRandom from "../old/Random.js"
 import { seedsTo } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { serveStore } from "./realStore.js"
@@ -20,7 +21,7 @@ const fileOf = (all: object) =>
   JSON.stringify(Object.entries(all).map(([name, grants]) => ({ name, token: secretOf(name), grants })))
 
 const serve = Effect.gen(function*() {
-  const tokens = Either.getOrThrow(Tokens.parse(fileOf(grants)))
+  const tokens = Result.getOrThrow(Tokens.parse(fileOf(grants)))
   const { ask, origin, store } = yield* serveStore({}, { tokens })
   const as = (name: Name) => (method: string, path: string, body?: unknown) =>
     Effect.map(
@@ -37,11 +38,11 @@ const serve = Effect.gen(function*() {
 })
 
 describe("a lock and ordinary keys", () => {
-  it.scopedLive("law: a lock never changes, deletes or counts an ordinary key", () =>
+  it.live("law: a lock never changes, deletes or counts an ordinary key", () =>
     quiet(Effect.gen(function*() {
       const { operator, revision, store } = yield* serve
       for (const seed of seedsTo(2, 3)) {
-        const random = Random.make(seed)
+        const random = OldRandom.make(seed)
         const name = `lock${seed}`
         const route = `/${seed % 2 === 0 ? "locks" : "elections"}/${name}`
         const written = new Map<string, unknown>()
@@ -69,7 +70,7 @@ describe("a lock and ordinary keys", () => {
       }
     })))
 
-  it.scopedLive("a lock gets past a series of numbered keys, and a listing shows its claim", () =>
+  it.live("a lock gets past a series of numbered keys, and a listing shows its claim", () =>
     quiet(Effect.gen(function*() {
       const { operator, store } = yield* serve
       const keys = Array.from({ length: 1_500 }, (_, i) => `invoices/${i + 1}`)
@@ -80,7 +81,7 @@ describe("a lock and ordinary keys", () => {
       assert.deepInclude(entries.find(({ value }) => value !== "invoice"), { key: `invoices/${lease}`, value: "me" })
     })))
 
-  it.scopedLive("a claim of Synod 0.2.0 holds its lock", () =>
+  it.live("a claim of Synod 0.2.0 holds its lock", () =>
     quiet(Effect.gen(function*() {
       const { operator, store } = yield* serve
       const { lease } = yield* store.leases.grant("1 hour")
@@ -91,7 +92,7 @@ describe("a lock and ordinary keys", () => {
       assert.isTrue((yield* operator("DELETE", `/locks/a/${lease}`)).released)
     })))
 
-  it.scopedLive("no write replaces a claim", () =>
+  it.live("no write replaces a claim", () =>
     quiet(Effect.gen(function*() {
       const { operator } = yield* serve
       const { lease, token } = yield* operator("POST", "/locks/a", { ttl: 60 })
@@ -109,12 +110,12 @@ describe("a lock and ordinary keys", () => {
       assert.strictEqual((yield* operator("PUT", path, "data")).status, 200)
     })))
 
-  it.scopedLive("a wait ends with its claim", () =>
+  it.live("a wait ends with its claim", () =>
     quiet(Effect.gen(function*() {
       const { operator, queued, store } = yield* serve
       yield* operator("POST", "/locks/a", { ttl: 60 })
       const { lease } = yield* store.leases.grant("1 hour")
-      const waiting = yield* Effect.fork(operator("POST", "/locks/a?wait=60000", { lease }))
+      const waiting = yield* Effect.forkChild(operator("POST", "/locks/a?wait=60000", { lease }))
       yield* queued("a", 1)
       yield* operator("DELETE", `/locks/a/${lease}`)
       assert.strictEqual((yield* Fiber.join(waiting)).status, 404)
@@ -122,7 +123,7 @@ describe("a lock and ordinary keys", () => {
 })
 
 describe("leases and tokens", () => {
-  it.scopedLive("law: a token cannot use the lease of another prefix", () =>
+  it.live("law: a token cannot use the lease of another prefix", () =>
     quiet(Effect.gen(function*() {
       const { as, operator, revision, store } = yield* serve
       const [bank, shop] = [as("bank"), as("shop")]
@@ -153,7 +154,7 @@ describe("leases and tokens", () => {
       assert.strictEqual((yield* operator("DELETE", `/leases/${empty}`)).status, 200)
     })))
 
-  it.scopedLive("law: only a token that may use the lease releases its lock", () =>
+  it.live("law: only a token that may use the lease releases its lock", () =>
     quiet(Effect.gen(function*() {
       const { as, operator } = yield* serve
       const teller = as("teller")
@@ -179,7 +180,7 @@ describe("leases and tokens", () => {
       assert.isTrue((yield* operator("DELETE", `/locks/bank%2Fa/${lease}`)).released)
     })))
 
-  it.scopedLive("a token that is revoked, or loses its grant, loses its streams and waits", () =>
+  it.live("a token that is revoked, or loses its grant, loses its streams and waits", () =>
     quiet(Effect.gen(function*() {
       const { as, operator, origin, queued, tokens } = yield* serve
       const open = (name: Name, path: string) =>
@@ -190,7 +191,7 @@ describe("leases and tokens", () => {
       const waits = []
       for (const name of ["bank", "teller"] as const) {
         streams.push(yield* open(name, "/watch?prefix=bank/"), yield* open(name, "/elections/bank%2Fa/watch"))
-        waits.push(yield* Effect.fork(as(name)("POST", "/locks/bank%2Fa?wait=60000", { ttl: 60 })))
+        waits.push(yield* Effect.forkChild(as(name)("POST", "/locks/bank%2Fa?wait=60000", { ttl: 60 })))
       }
       yield* queued("bank%2Fa", 2)
       tokens.replace(fileOf({ operator: grants.operator, teller: grants.shop }))
@@ -205,7 +206,7 @@ describe("leases and tokens", () => {
       }
     })))
 
-  it.scopedLive("the backup of a revoked token does not look complete", () =>
+  it.live("the backup of a revoked token does not look complete", () =>
     quiet(Effect.gen(function*() {
       const { origin, store, tokens } = yield* serve
       const value = "x".repeat(500_000)

@@ -14,7 +14,7 @@ const open = () => {
   const store = KeyValue.make(
     {
       ...replica,
-      propose: (command) => Effect.async((resume) => replica.unsafePropose(command, resume))
+      propose: (command) => Effect.callback((resume) => replica.unsafePropose(command, resume))
     } as KeyValue.KeyValueService["replica"]
   )
   const queue = new LockQueue(store)
@@ -84,11 +84,11 @@ describe("a member that lags", () => {
         store.putBytes(put.key, { bytes: Uint8Array.of(255) }),
         store.transact({ success: [put] }),
         store.transact({ compare: never, failure: [put] }),
-        Effect.async<unknown, unknown>((resume) => store.replica.unsafePropose(put, resume)),
+        Effect.callback<unknown, unknown>((resume) => store.replica.unsafePropose(put, resume)),
         store.delete(put.key),
         store.transact({ success: [deletion] }),
         store.transact({ compare: never, failure: [deletion] }),
-        Effect.async<unknown, unknown>((resume) => store.replica.unsafePropose(deletion, resume))
+        Effect.callback<unknown, unknown>((resume) => store.replica.unsafePropose(deletion, resume))
       ]
       for (const write of writes) assert.include(String(yield* Effect.flip(write)), "is a claim")
       assert.deepEqual(yield* queue.look("a"), [holder])

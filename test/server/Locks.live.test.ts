@@ -17,7 +17,7 @@ const serve = Effect.map(serveStore(), ({ ask, origin, server, store }) => {
 })
 
 describe("locks over HTTP", () => {
-  it.scopedLive("are granted in the order of the requests, with tokens that grow", () =>
+  it.live("are granted in the order of the requests, with tokens that grow", () =>
     quiet(Effect.gen(function*() {
       const { ask, look, post, queued } = yield* serve
       const first = yield* post("/locks/a%2Fb", { ttl: 60, value: "first" })
@@ -28,10 +28,10 @@ describe("locks over HTTP", () => {
         waiting: 0
       })
       const order: Array<string> = []
-      const waiting: Array<Fiber.RuntimeFiber<{ lease: number; token: number }>> = []
+      const waiting: Array<Fiber.Fiber<{ lease: number; token: number }>> = []
       for (const value of ["second", "third", "fourth"]) {
         const acquire = Effect.tap(post("/locks/a%2Fb?wait=60000", { ttl: 60, value }), () => order.push(value))
-        waiting.push(yield* Effect.fork(acquire))
+        waiting.push(yield* Effect.forkChild(acquire))
         yield* queued("a%2Fb", waiting.length)
       }
       let { lease, token } = first
@@ -52,7 +52,7 @@ describe("locks over HTTP", () => {
       assert.deepEqual(yield* look("a%2Fb"), { key: "a/b", holder: null, waiting: 0 })
     })))
 
-  it.scopedLive("a claim ends with its timeout or its client, or keeps its place for the same lease", () =>
+  it.live("a claim ends with its timeout or its client, or keeps its place for the same lease", () =>
     quiet(Effect.gen(function*() {
       const { ask, origin, post, queued } = yield* serve
       const holder = yield* post("/locks/a", { ttl: 60 })
@@ -70,9 +70,9 @@ describe("locks over HTTP", () => {
       const { lease } = yield* post("/leases", { ttl: 60 })
       const keep = { lease, keepPlace: true }
       assert.deepInclude(yield* post("/locks/a", keep), { status: 202, lease, ahead: 1 })
-      const late = yield* Effect.fork(post("/locks/a?wait=60000", { ttl: 60 }))
+      const late = yield* Effect.forkChild(post("/locks/a?wait=60000", { ttl: 60 }))
       yield* queued("a", 2)
-      const again = yield* Effect.fork(post("/locks/a?wait=60000", keep))
+      const again = yield* Effect.forkChild(post("/locks/a?wait=60000", keep))
       yield* ask("DELETE", `/locks/a/${holder.lease}`)
       const { status, token } = yield* Fiber.join(again)
       assert.strictEqual(status, 200)
@@ -82,18 +82,18 @@ describe("locks over HTTP", () => {
       assert.isAbove((yield* Fiber.join(late)).token, token)
     })))
 
-  it.scopedLive("a claim with an unknown outcome does not keep the lock from others", () =>
+  it.live("a claim with an unknown outcome does not keep the lock from others", () =>
     quiet(Effect.gen(function*() {
       const { look, post, store } = yield* serve
       const { transact } = store
       const late: typeof transact = (...request) =>
-        Effect.zipRight(transact(...request), new OutcomeUnknown({ reason: "Deadline" }))
+        Effect.andThen(transact(...request), new OutcomeUnknown({ reason: "Deadline" }))
       Object.assign(store, { transact: late })
       assert.deepInclude(yield* post("/locks/a", { ttl: 60 }), { status: 504, executed: "unknown" })
       yield* Effect.repeat(look("a"), { until: ({ holder }) => holder === null })
     })))
 
-  it.scopedLive("a silent holder loses the lock after its ttl, and other keys do not count as claims", () =>
+  it.live("a silent holder loses the lock after its ttl, and other keys do not count as claims", () =>
     quiet(Effect.gen(function*() {
       const { post, store } = yield* serve
       yield* store.put("a/7", "not a claim")
@@ -108,12 +108,12 @@ describe("locks over HTTP", () => {
       assert.strictEqual((yield* post(`/locks/${"n".repeat(1_001)}`, { ttl: 1 })).status, 400)
     })))
 
-  it.scopedLive("elections report each new leader", () =>
+  it.live("elections report each new leader", () =>
     quiet(Effect.gen(function*() {
       const { ask, origin, post, server } = yield* serve
       const observed = yield* Effect.promise(() => fetch(`${origin}/elections/boss/watch`))
       const one = yield* post("/elections/boss", { ttl: 60, value: "10.0.0.1" })
-      const next = yield* Effect.fork(post("/elections/boss?wait=60000", { ttl: 60, value: "10.0.0.2" }))
+      const next = yield* Effect.forkChild(post("/elections/boss?wait=60000", { ttl: 60, value: "10.0.0.2" }))
       yield* Effect.repeat(ask("GET", "/elections/boss"), { until: ({ json }) => json().waiting === 1 })
       yield* ask("DELETE", `/elections/boss/${one.lease}`)
       const two = yield* Fiber.join(next)
@@ -126,7 +126,7 @@ describe("locks over HTTP", () => {
         JSON.parse(data!).leader?.value
       )
       assert.deepEqual(told.filter((value) => value !== undefined), ["10.0.0.1", "10.0.0.2"])
-      const waiting = yield* Effect.fork(post("/elections/boss?wait=60000", { ttl: 60 }))
+      const waiting = yield* Effect.forkChild(post("/elections/boss?wait=60000", { ttl: 60 }))
       yield* Effect.repeat(ask("GET", "/elections/boss"), { until: ({ json }) => json().waiting === 1 })
       yield* server.drain
       assert.deepInclude(yield* Fiber.join(waiting), { status: 503, reason: "Stopped", executed: false })
@@ -134,7 +134,7 @@ describe("locks over HTTP", () => {
 })
 
 describe("a batch over HTTP", () => {
-  it.scopedLive("has short outcomes for a client that accepts them", () =>
+  it.live("has short outcomes for a client that accepts them", () =>
     quiet(Effect.gen(function*() {
       const { origin, store } = yield* serve
       yield* store.put("a", "1")
@@ -166,7 +166,7 @@ describe("a batch over HTTP", () => {
       })
     })))
 
-  it.scopedLive("returns the outcome of each operation", () =>
+  it.live("returns the outcome of each operation", () =>
     quiet(Effect.gen(function*() {
       const { post, store } = yield* serve
       yield* store.put("a", "1")

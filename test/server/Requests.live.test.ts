@@ -1,7 +1,7 @@
 /** A request is bounded in what it sends and in what it gets, and no part of a write is ignored. */
-import { FetchHttpClient, HttpClient, HttpClientRequest } from "@effect/platform"
 import { describe, expect, it } from "@effect/vitest"
 import { Effect, Option, Stream } from "effect"
+import { FetchHttpClient, HttpClient, HttpClientRequest } from "effect/http"
 import { Client } from "synod/client"
 import { groups, maxAnswerBytes, shortType } from "synod/cluster/contract/api"
 import { arriving, leaving } from "synod/cluster/http/budget"
@@ -24,7 +24,7 @@ const large = Effect.gen(function*() {
 })
 
 describe("a body", () => {
-  it.scopedLive("is refused briefly if it is too deep, has too many values or repeats a field", () =>
+  it.live("is refused briefly if it is too deep, has too many values or repeats a field", () =>
     quiet(Effect.gen(function*() {
       const { ask } = yield* large
       const routes = {
@@ -49,7 +49,7 @@ describe("a body", () => {
       }
     })))
 
-  it.scopedLive("that makes its route throw gets 500, and the server continues", () =>
+  it.live("that makes its route throw gets 500, and the server continues", () =>
     quiet(Effect.gen(function*() {
       const { store } = fakeStore()
       const fails = (): never => {
@@ -80,7 +80,7 @@ describe("a body", () => {
 })
 
 describe("an answer", () => {
-  it.scopedLive("to a batch is limited, and the client asks for the rest", () =>
+  it.live("to a batch is limited, and the client asks for the rest", () =>
     quiet(Effect.gen(function*() {
       const { client, post, store } = yield* large
       yield* store.put("k", megabyte)
@@ -105,7 +105,7 @@ describe("an answer", () => {
       expect(values.every((value) => Option.getOrNull(value) === megabyte)).toBe(true)
     })))
 
-  it.scopedLive("to a comparison has its room before the command is proposed", () =>
+  it.live("to a comparison has its room before the command is proposed", () =>
     quiet(Effect.gen(function*() {
       const { post } = yield* large
       const comparisons = Array.from(
@@ -119,7 +119,7 @@ describe("an answer", () => {
       }
     })))
 
-  it.scopedLive("to a transaction or a listing is limited", () =>
+  it.live("to a transaction or a listing is limited", () =>
     quiet(Effect.gen(function*() {
       const { ask, post, store } = yield* large
       const put = { _tag: "Put", key: "k", value: megabyte }
@@ -134,7 +134,7 @@ describe("an answer", () => {
       expect((yield* ask("GET", "/kv")).status).toBe(400)
     })))
 
-  it.scopedLive("or a request that is large is refused while others hold the memory, and served afterwards", () =>
+  it.live("or a request that is large is refused while others hold the memory, and served afterwards", () =>
     quiet(Effect.gen(function*() {
       const { ask, post, store } = yield* large
       yield* Effect.all([store.put("k", megabyte), store.put("small", "v")])
@@ -154,14 +154,14 @@ describe("an answer", () => {
           Effect.sync(() => [arriving, leaving].forEach((budget) => budget.take(budget.maxBytes - bytes))),
           () => Effect.sync(() => [arriving, leaving].forEach((budget) => budget.take(bytes - budget.maxBytes)))
         )
-      expect(yield* Effect.scoped(Effect.zipRight(leaveOnly(0), statuses))).toEqual([503, 503, 503, 200, "Unavailable"])
+      expect(yield* Effect.scoped(Effect.andThen(leaveOnly(0), statuses))).toEqual([503, 503, 503, 200, "Unavailable"])
       yield* leaveOnly(1_500_000)
       for (let i = 0; i < 2; i++) expect(yield* statuses).toEqual([200, 200, 200, 200, "Get"])
     })))
 })
 
 describe("a write", () => {
-  it.scopedLive("with a part that its route would ignore is refused", () =>
+  it.live("with a part that its route would ignore is refused", () =>
     quiet(Effect.gen(function*() {
       const { ask, client, store } = yield* large
       yield* store.put("k", "first")
@@ -204,7 +204,7 @@ describe("a name", () => {
     )
   ]
 
-  it.scopedLive("of a lock or a prefix reaches the member as it is, or is refused", () =>
+  it.live("of a lock or a prefix reaches the member as it is, or is refused", () =>
     quiet(Effect.gen(function*() {
       const { client, store } = yield* large
       for (const name of [...names, "é".repeat(500)]) {
@@ -225,7 +225,7 @@ describe("a name", () => {
       expect(entries.map(({ key }) => key)).toEqual(["order/é", "order/😀", "order/\uff5e"])
     })))
 
-  it.scopedLive("of a member reaches the member as it is", () =>
+  it.live("of a member reaches the member as it is", () =>
     Effect.gen(function*() {
       const { port } = yield* serve()
       const http = yield* Effect.provide(HttpClient.HttpClient, FetchHttpClient.layer)

@@ -1,6 +1,6 @@
 /** Every secret is judged by what it contains, wherever it is given. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Option, Random } from "effect"
+import { Effect, Layer, Logger, Option } from "effect"
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -14,6 +14,7 @@ import * as Pbft from "synod/services/Pbft"
 import { connect } from "../../src/cli/internal/admin/connection.js"
 import { mistakeIn } from "../../src/core/internal/certificates.js"
 import { authority, member, stranger } from "../network/certificates.js"
+import * as OldRandom from "../old/Random.js"
 import { seedsTo } from "../scale.js"
 import { quiet } from "../services/support.js"
 
@@ -22,7 +23,7 @@ const otherKind = String(generateKeyPairSync("ed25519").privateKey.export({ type
 
 /** What a slip leaves of each file. */
 const damaged = (seed: number) =>
-  Effect.map(Random.make(seed).next, (share) => {
+  Effect.map(OldRandom.make(seed).next, (share) => {
     const cut = (text: string) => text.slice(0, 12 + Math.floor(share * (text.length - 24)))
     const common = (text: string) => ["", "\n", "<html>502</html>", "file.pem", cut(text), text.replace(/\n.*/, "")]
     const texts = {
@@ -47,7 +48,7 @@ const files = Effect.gen(function*() {
 })
 
 describe("an unusable PEM text", () => {
-  it.scoped.each(seedsTo(1))(
+  it.effect.each(seedsTo(1))(
     "is refused by a node, at its start and on a reload: seed %i",
     (seed) =>
       Effect.gen(function*() {
@@ -63,7 +64,7 @@ describe("an unusable PEM text", () => {
             yield* Effect.scoped(Secrets.follow(config, secrets, { onCertificates: use, onMemberCertificates: use }))
               .pipe(
                 Effect.provide(
-                  Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => seen.push(`${message}`)))
+                  Logger.layer([Logger.make(({ message }) => seen.push(`${message}`))])
                 )
               )
             assert.lengthOf(seen, 1)
@@ -73,7 +74,7 @@ describe("an unusable PEM text", () => {
       })
   )
 
-  it.scopedLive.each(seedsTo(1))(
+  it.live.each(seedsTo(1))(
     "is refused by the network, the client and synod admin: seed %i",
     (seed) =>
       quiet(Effect.gen(function*() {
@@ -117,7 +118,7 @@ describe("an unusable PEM text", () => {
     }
   })
 
-  it.scoped("includes the certificate of a member that its own authority has not signed", () =>
+  it.effect("includes the certificate of a member that its own authority has not signed", () =>
     Effect.gen(function*() {
       const { memberTls, write } = yield* files
       write({ ...good, ...stranger })
@@ -128,7 +129,7 @@ describe("an unusable PEM text", () => {
 })
 
 describe("a secret that changes during the start", () => {
-  it.scoped("takes effect before the node serves", () =>
+  it.effect("takes effect before the node serves", () =>
     quiet(Effect.gen(function*() {
       const { path, tls, write } = yield* files
       const tokensOf = (name: string) => JSON.stringify([{ name, token: name.repeat(8), grants: [] }])

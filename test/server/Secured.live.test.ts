@@ -15,7 +15,7 @@ import { quiet } from "../services/support.js"
 const token = "operator-operator"
 
 const ask = (port: number, method: string, path: string, body = "", authorization = `Bearer ${token}`) =>
-  Effect.async<string>((resume) => {
+  Effect.callback<string>((resume) => {
     const options = { port, method, path, headers: { authorization }, agent: false, ca: authority }
     const request = Https.request({ ...options, checkServerIdentity: () => undefined }, (answer) => {
       let text = ""
@@ -31,7 +31,7 @@ const temporary = Effect.acquireRelease(
   (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
 )
 
-it.scopedLive("members with tokens, HTTPS and TLS connections form a cluster", () =>
+it.live("members with tokens, HTTPS and TLS connections form a cluster", () =>
   quiet(Effect.gen(function*() {
     const folder = yield* temporary
     const write = (name: string, text: string) => {
@@ -55,13 +55,13 @@ it.scopedLive("members with tokens, HTTPS and TLS connections form a cluster", (
       yield* Effect.forkScoped(Effect.scoped(serve(yield* complete({}, { name: "node.json", content }, {}))))
     }
     const ready = ask(b, "GET", "/health/ready")
-    yield* Effect.repeat(Effect.zipLeft(ready, Effect.sleep(50)), { until: (text) => text.startsWith("200") })
+    yield* Effect.repeat(Effect.tap(ready, Effect.sleep(50)), { until: (text) => text.startsWith("200") })
     assert.strictEqual(yield* ask(a, "PUT", "/kv/x", "1"), `200 {"key":"x"}`)
     assert.strictEqual(yield* ask(b, "GET", "/kv/x"), `200 {"key":"x","value":"1"}`)
     assert.include(yield* ask(b, "GET", "/kv/x", "", "Bearer of-something-else"), "401")
   })))
 
-it.scopedLive("a member whose certificate is missing does not start, and names only that file", () =>
+it.live("a member whose certificate is missing does not start, and names only that file", () =>
   quiet(Effect.gen(function*() {
     const folder = yield* temporary
     const [file, listen] = [join(folder, "absent.pem"), `127.0.0.1:${yield* Effect.promise(() => freePort())}`]

@@ -8,7 +8,7 @@ import { maxKeyBytes } from "synod/cluster/contract/api"
 import { maxValueBytes, serve } from "./serverSupport.js"
 
 describe("the HTTP side of a node", () => {
-  it.scopedLive("puts, gets, compares and deletes", () =>
+  it.live("puts, gets, compares and deletes", () =>
     Effect.gen(function*() {
       const { ask, control } = yield* serve()
       assert.strictEqual((yield* ask("GET", "/kv/colour")).status, 404)
@@ -25,7 +25,7 @@ describe("the HTTP side of a node", () => {
       assert.deepStrictEqual([...control.entries], [["colour", "new"]])
     }))
 
-  it.scopedLive("keeps a value byte for byte, whatever its content type, and a key with any character", () =>
+  it.live("keeps a value byte for byte, whatever its content type, and a key with any character", () =>
     Effect.gen(function*() {
       const { ask, control } = yield* serve()
       const value = "\ufeff{\"a\": \u{1f600}\n\u0000}"
@@ -38,7 +38,7 @@ describe("the HTTP side of a node", () => {
       assert.deepStrictEqual([...control.entries], [["empty", ""]])
     }))
 
-  it.scopedLive("passes the consistency level and the deadline to the store", () =>
+  it.live("passes the consistency level and the deadline to the store", () =>
     Effect.gen(function*() {
       const { ask, control } = yield* serve()
       yield* ask("GET", "/kv/a?level=stale")
@@ -50,7 +50,7 @@ describe("the HTTP side of a node", () => {
       assert.strictEqual((yield* ask("PUT", "/kv/a?timeout=0", "v")).status, 400)
     }))
 
-  it.scopedLive("distinguishes operations that were not executed (503) from unknown outcomes (504)", () =>
+  it.live("distinguishes operations that were not executed (503) from unknown outcomes (504)", () =>
     Effect.gen(function*() {
       const { ask, control } = yield* serve()
       control.answer = "unavailable"
@@ -67,7 +67,7 @@ describe("the HTTP side of a node", () => {
       assert.strictEqual((yield* ask("PUT", "/kv/a", "v")).status, 500)
     }))
 
-  it.scopedLive("refuses invalid requests before they reach the store", () =>
+  it.live("refuses invalid requests before they reach the store", () =>
     Effect.gen(function*() {
       const { ask, control } = yield* serve()
       const key = (length: number) => `/kv/${"k".repeat(length)}`
@@ -89,7 +89,7 @@ describe("the HTTP side of a node", () => {
       assert.deepStrictEqual([...control.entries.keys()], ["k".repeat(maxKeyBytes), "a"])
     }))
 
-  it.scopedLive("describes an invalid request in a sentence, and rounds no number", () =>
+  it.live("describes an invalid request in a sentence, and rounds no number", () =>
     Effect.gen(function*() {
       const { ask, control } = yield* serve()
       const cas = (body: string) => ask("POST", "/kv/n/cas", body)
@@ -111,7 +111,7 @@ describe("the HTTP side of a node", () => {
       assert.deepStrictEqual([...control.entries], [["n", "9007199254740993"]], "a byte order mark is no part of JSON")
     }))
 
-  it.scopedLive("refuses requests from pages of other sites, and accepts those from its own", () =>
+  it.live("refuses requests from pages of other sites, and accepts those from its own", () =>
     Effect.gen(function*() {
       const { ask, control, port } = yield* serve()
       for (const origin of ["http://evil.example", "null", `http://127.0.0.1:${port}.evil.example`]) {
@@ -123,7 +123,7 @@ describe("the HTTP side of a node", () => {
       assert.strictEqual((yield* ask("PUT", "/kv/a", "v", { origin: `http://127.0.0.1:${port}` })).status, 200)
     }))
 
-  it.scopedLive("shows the member, its metrics, its health and its contract", () =>
+  it.live("shows the member, its metrics, its health and its contract", () =>
     Effect.gen(function*() {
       const { ask, control } = yield* serve()
       const status = (yield* ask("GET", "/status")).json()
@@ -197,11 +197,11 @@ describe("the HTTP side of a node", () => {
       assert.include((yield* ask("GET", "/docs")).text, "swagger")
     }))
 
-  it.scopedLive("immediately answers 503 to requests above its limit", () =>
+  it.live("immediately answers 503 to requests above its limit", () =>
     Effect.gen(function*() {
       const { ask, control, port } = yield* serve(2)
       control.answer = "never"
-      yield* Effect.async<void>((resume) => {
+      yield* Effect.callback<void>((resume) => {
         control.onWaiting = () => control.waiting === 2 && resume(Effect.void)
         for (const path of ["/kv/a", "/kv/b"]) {
           Http.request({ port, method: "PUT", path }).on("error", () => {}).end("v")
@@ -213,18 +213,18 @@ describe("the HTTP side of a node", () => {
       assert.strictEqual(control.waiting, 2)
     }))
 
-  it.scopedLive("drains: it answers open requests, and refuses later ones", () =>
+  it.live("drains: it answers open requests, and refuses later ones", () =>
     Effect.gen(function*() {
       const { control, port, server } = yield* serve()
       control.answer = "slow"
-      const inFlight = yield* Effect.async<Promise<number>>((resume) => {
+      const inFlight = yield* Effect.callback<Promise<number>>((resume) => {
         const answered = new Promise<number>((answer) => {
           Http.request({ port, method: "PUT", path: "/kv/a" }, (response) => answer(response.statusCode ?? 0)).end("v")
         })
         control.onWaiting = () => resume(Effect.succeed(answered))
       })
-      const drained = yield* Effect.fork(server.drain)
-      yield* Effect.yieldNow()
+      const drained = yield* Effect.forkChild(server.drain)
+      yield* Effect.yieldNow
       control.release()
       assert.strictEqual(yield* Effect.promise(() => inFlight), 200)
       yield* Fiber.join(drained)

@@ -1,15 +1,15 @@
 /** HTTP requests that are too long, interrupted or too many. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Supervisor from "effect/Supervisor"
 import * as Http from "node:http"
 import * as Net from "node:net"
 import * as Choice from "synod/core/Choice"
+import * as OldSupervisor from "../old/Supervisor.js"
 import { converse, maxValueBytes, serve } from "./serverSupport.js"
 
 /** Sends a body in chunks, without its length, and returns the status. */
 const putChunked = (port: number, bytes: number): Effect.Effect<number> =>
-  Effect.async((resume) => {
+  Effect.callback((resume) => {
     const request = Http.request(
       { port, host: "127.0.0.1", method: "PUT", path: "/kv/a", agent: false },
       (response) => {
@@ -23,13 +23,13 @@ const putChunked = (port: number, bytes: number): Effect.Effect<number> =>
   })
 
 /** Waits until a gauge or a counter shows a value. */
-const metric = (ask: Effect.Effect.Success<ReturnType<typeof serve>>["ask"], line: string): Effect.Effect<void> =>
+const metric = (ask: Effect.Success<ReturnType<typeof serve>>["ask"], line: string): Effect.Effect<void> =>
   Effect.repeat(Effect.map(ask("GET", "/metrics"), ({ text }) => text.split("\n").includes(line)), {
     until: (isThere) => isThere
   }).pipe(Effect.timeout("20 seconds"), Effect.orDie, Effect.asVoid)
 
 describe("a request that ends without a normal answer", () => {
-  it.scopedLive("frees its place if its body is too long, and gets an error", () =>
+  it.live("frees its place if its body is too long, and gets an error", () =>
     Effect.gen(function*() {
       const { ask, control, port } = yield* serve(2)
       for (const factor of [1.5, 4, 5, 5, 5, 100, 2_000]) {
@@ -40,14 +40,14 @@ describe("a request that ends without a normal answer", () => {
       yield* metric(ask, "synod_http_in_flight 1")
     }))
 
-  it.scopedLive("frees its place when its client disconnects at any moment, and counts as 499", () =>
+  it.live("frees its place when its client disconnects at any moment, and counts as 499", () =>
     Effect.gen(function*() {
-      const supervisor = yield* Supervisor.track
-      const { ask, control, port } = yield* Effect.supervised(serve(300), supervisor)
+      const supervisor = yield* OldSupervisor.track
+      const { ask, control, port } = yield* Effect.withSupervisor(serve(300), supervisor)
       const before = (yield* supervisor.value).length
       const choice = Choice.random(5)
       const leave = (request: string, turns: number) =>
-        Effect.async<void>((resume) => {
+        Effect.callback<void>((resume) => {
           const socket = Net.connect({ port, host: "127.0.0.1" }, () => {
             socket.write(request)
             const turn = (left: number) => left > 0 ? setImmediate(turn, left - 1) : socket.destroy()
@@ -68,17 +68,17 @@ describe("a request that ends without a normal answer", () => {
       yield* metric(ask, "synod_http_in_flight 1")
       assert.match((yield* ask("GET", "/metrics")).text, /synod_http_requests_total\{method="PUT",status="499"\} [1-9]/)
       yield* Effect.repeat(supervisor.value, { until: (fibers) => fibers.length === before }).pipe(
-        Effect.timeoutFail({ duration: "20 seconds", onTimeout: () => new Error("fibers are left") })
+        Effect.timeoutOrElse({ duration: "20 seconds", orElse: () => Effect.fail(new Error("fibers are left")) })
       )
     }))
 })
 
 describe("an overloaded node", () => {
-  it.scopedLive("answers probes although it refuses requests", () =>
+  it.live("answers probes although it refuses requests", () =>
     Effect.gen(function*() {
       const { ask, control, port } = yield* serve(1)
       control.answer = "never"
-      yield* Effect.async<void>((resume) => {
+      yield* Effect.callback<void>((resume) => {
         control.onWaiting = () => resume(Effect.void)
         Http.request({ port, method: "PUT", path: "/kv/a" }).on("error", () => {}).end("v")
       })
@@ -88,12 +88,12 @@ describe("an overloaded node", () => {
       }
     }))
 
-  it.scopedLive("accepts new connections with any number of idle ones, and closes the oldest of these", () =>
+  it.live("accepts new connections with any number of idle ones, and closes the oldest of these", () =>
     Effect.gen(function*() {
       const { ask, port } = yield* serve(1)
       const sockets: Array<Net.Socket> = []
       yield* Effect.addFinalizer(() => Effect.sync(() => sockets.forEach((socket) => socket.destroy())))
-      const connect = Effect.async<void>((resume) => {
+      const connect = Effect.callback<void>((resume) => {
         sockets.push(Net.connect({ port, host: "127.0.0.1" }, () => resume(Effect.void)).on("error", () => {}))
       })
       for (let i = 0; i < 1_100; i++) yield* connect
@@ -102,7 +102,7 @@ describe("an overloaded node", () => {
       assert.isFalse(sockets.at(-1)!.closed)
     }))
 
-  it.scopedLive("answers a request that offers a protocol upgrade as usual", () =>
+  it.live("answers a request that offers a protocol upgrade as usual", () =>
     Effect.gen(function*() {
       const { control, port } = yield* serve()
       const offer = "Connection: Upgrade, HTTP2-Settings, close\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQAAP__"

@@ -28,7 +28,7 @@ const randomKey = (choice: Choice.Choice): string => {
 }
 
 describe("a key in a path", () => {
-  it.scopedLive("is decoded exactly after encodeURIComponent", () =>
+  it.live("is decoded exactly after encodeURIComponent", () =>
     Effect.gen(function*() {
       const { control, port } = yield* serve()
       const seed = 11
@@ -63,7 +63,7 @@ describe("a key in a path", () => {
       }
     }))
 
-  it.scopedLive("is not changed if a client encodes fewer characters", () =>
+  it.live("is not changed if a client encodes fewer characters", () =>
     Effect.gen(function*() {
       const { control, port } = yield* serve()
       const put = (path: string) =>
@@ -106,7 +106,7 @@ describe("a key in a path", () => {
       assert.strictEqual(control.entries.size, 0)
     }))
 
-  it.scopedLive("does not affect the routes without a key", () =>
+  it.live("does not affect the routes without a key", () =>
     Effect.gen(function*() {
       const { ask, port } = yield* serve()
       for (const path of ["/status", "/status/", "/Status", "//health"]) {
@@ -118,7 +118,7 @@ describe("a key in a path", () => {
 })
 
 describe("the name of a member in a path", () => {
-  it.scopedLive("is also exact, and the answer says whether the member existed", () =>
+  it.live("is also exact, and the answer says whether the member existed", () =>
     Effect.gen(function*() {
       const { control, port } = yield* serve()
       const remove = (path: string) => askExactly(port, "DELETE", `/members/${path}`)
@@ -134,7 +134,7 @@ describe("the name of a member in a path", () => {
 })
 
 describe("a method that a route does not support", () => {
-  it.scopedLive("gets 405 with the supported ones; HEAD is a GET without the body", () =>
+  it.live("gets 405 with the supported ones; HEAD is a GET without the body", () =>
     Effect.gen(function*() {
       const { control, port } = yield* serve()
       const wrong = yield* askExactly(port, "POST", "/kv/a")

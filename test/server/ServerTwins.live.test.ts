@@ -37,7 +37,7 @@ const bodies = {
 const withoutDate = (answer: string): string => answer.replace(/\r\ndate: [^\r]*/i, "")
 
 describe("the routes of the store without a fiber", () => {
-  it.scopedLive("give the same bytes as those with a fiber for every request of the contract", () =>
+  it.live("give the same bytes as those with a fiber for every request of the contract", () =>
     Effect.gen(function*() {
       const { control, port } = yield* serve()
       const ask = (method: string, target: string, body: string, accept = "*/*") => {

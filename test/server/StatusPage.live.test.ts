@@ -1,7 +1,7 @@
 /** The page at `/`, in a browser. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Http from "node:http"
 import type { AddressInfo } from "node:net"
 import { Tokens } from "synod/cluster/http/tokens"
@@ -16,9 +16,9 @@ const tokens = [{ name: "probe", token: "probe-probe-probe", grants: [] }]
 
 const hostile = NodeId.make(`<img/src=x/onerror=document.title="run">`)
 
-it.scopedLive("the page needs no token, holds no data, and may load nothing", () =>
+it.live("the page needs no token, holds no data, and may load nothing", () =>
   quiet(Effect.gen(function*() {
-    const { ask } = yield* serveStore({}, { tokens: Either.getOrThrow(Tokens.parse(JSON.stringify(tokens))) })
+    const { ask } = yield* serveStore({}, { tokens: Result.getOrThrow(Tokens.parse(JSON.stringify(tokens))) })
     const page = yield* ask("GET", "/")
     assert.strictEqual(page.status, 200)
     assert.include(page.headers.get("content-security-policy"), "default-src 'none'; connect-src 'self'")
@@ -28,7 +28,7 @@ it.scopedLive("the page needs no token, holds no data, and may load nothing", ()
   })))
 
 describe.skipIf(chromium === undefined)(`the status page in Chromium${skipped}`, () => {
-  it.scopedLive("shows the members and their lag, and escapes names", () =>
+  it.live("shows the members and their lag, and escapes names", () =>
     quiet(Effect.gen(function*() {
       const { control, port } = yield* serve()
       control.status = {
@@ -46,9 +46,9 @@ describe.skipIf(chromium === undefined)(`the status page in Chromium${skipped}`,
       assert.match(dom, /<dt>HTTP requests a second<\/dt><dd>\d+\.\d<\/dd>/)
     })))
 
-  it.scopedLive("asks for a token, and shows the data with a valid one", () =>
+  it.live("asks for a token, and shows the data with a valid one", () =>
     quiet(Effect.gen(function*() {
-      const { origin } = yield* serveStore({}, { tokens: Either.getOrThrow(Tokens.parse(JSON.stringify(tokens))) })
+      const { origin } = yield* serveStore({}, { tokens: Result.getOrThrow(Tokens.parse(JSON.stringify(tokens))) })
       const asked = yield* Effect.promise(() => visit(origin))
       assert.match(asked.dom, /<form id="access">/)
       assert.match(asked.dom, /<div id="content" hidden="">/)
@@ -67,7 +67,7 @@ describe.skipIf(chromium === undefined)(`the status page in Chromium${skipped}`,
       const visited = (token: string) =>
         Effect.gen(function*() {
           const server = yield* Effect.acquireRelease(
-            Effect.async<Http.Server>((resume) => {
+            Effect.callback<Http.Server>((resume) => {
               const proxy = Http.createServer((request, answer) => {
                 const { authorization = "" } = request.headers
                 void fetch(`${origin}${request.url}`, { headers: { authorization } }).then(async (found) => {

@@ -1,6 +1,6 @@
 /** Streams end when their member cannot serve, and the client moves on. Real sockets, on virtual time. */
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Exit, Fiber, Layer, Option, Random, Scope, Stream } from "effect"
+import { Context, Effect, Exit, Layer, Option, Scope, Stream } from "effect"
 import { Client } from "synod/client"
 import * as NodeHttp from "synod/client/NodeHttp"
 import { FaultInjection } from "synod/network/FaultInjection"
@@ -10,6 +10,7 @@ import * as Removal from "synod/services/consensus/internal/replica/members/remo
 import { KeyValue } from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
+import * as OldRandom from "../old/Random.js"
 import { seedsTo } from "../scale.js"
 import type { Name } from "../services/support.js"
 import { cluster, going, id, memoryGrounds, names, quiet } from "../services/support.js"
@@ -28,7 +29,7 @@ const collect = <A, E>(stream: Stream.Stream<A, E>) =>
   Effect.gen(function*() {
     const seen: Array<A | E> = []
     const note = (one: A | E) => Effect.sync(() => seen.push(one))
-    yield* Effect.forkScoped(Effect.catchAll(Stream.runForEach(stream, note), note))
+    yield* Effect.forkScoped(Effect.catch(Stream.runForEach(stream, note), note))
     return seen
   })
 
@@ -60,7 +61,7 @@ describe("a stream at a member that cannot serve", () => {
     (["cut off", "removed"] as const).map((fate) => ({ role, fate }))
   )
 
-  it.scoped.each(cases)(
+  it.effect.each(cases)(
     "ends, and the client misses nothing: a $role that is $fate",
     ({ fate, role }) =>
       slowly(Effect.gen(function*() {
@@ -72,14 +73,14 @@ describe("a stream at a member that cannot serve", () => {
         const direct = yield* connect(others.map(origin))
         const client = yield* connect([lost, ...others].map(origin))
         const term = yield* Scope.make()
-        yield* Scope.extend(direct.elections.campaign("boss", "old", { ttl: 600 }), term)
+        yield* Scope.provide(direct.elections.campaign("boss", "old", { ttl: 600 }), term)
         const values = yield* collect(Stream.map(client.watch({ key: "k", from: 1 }), ({ events }) => events[0]))
         const leaders = yield* collect(
           Stream.map(client.elections.observe("boss"), (one) => Option.getOrNull(one)?.value)
         )
         const raw = yield* Effect.forEach(["/watch", "/elections/boss/watch"], (path) => ask(origin(lost) + path))
         const body = JSON.stringify({ ttl: 600, keepPlace: true })
-        const waiter = yield* Effect.fork(ask(`${origin(lost)}/locks/boss?wait=60000`, { method: "POST", body }))
+        const waiter = yield* Effect.forkChild(ask(`${origin(lost)}/locks/boss?wait=60000`, { method: "POST", body }))
         yield* Effect.repeat(direct.locks.look("boss"), { until: ({ waiting }) => waiting === 1 })
         yield* healthy.put("k", "1")
         yield* until(() => values.length === 1 && leaders.length === 1)
@@ -96,7 +97,10 @@ describe("a stream at a member that cannot serve", () => {
         assert.deepEqual(values, ["1", "2", "3"].map((value) => ({ _tag: "Put", key: "k", value })))
         assert.deepEqual(leaders, ["old", ""])
         assert.strictEqual((yield* ask(`${origin(lost)}/watch?from=1`)).status, 503)
-        assert.isTrue(Option.isSome(yield* Fiber.poll(waiter)), "the wait for the lock has ended")
+        assert.isTrue(
+          Option.isSome(yield* Effect.sync(() => Option.fromUndefinedOr(waiter.pollUnsafe()))),
+          "the wait for the lock has ended"
+        )
         const again = yield* ask(`${origin(lost)}/watch`, { headers: { "last-event-id": "1" } })
         assert.strictEqual(again.status, 200, "a browser would give up")
         assert.match(yield* textOf(again), /^event: unavailable\n/)
@@ -109,7 +113,7 @@ describe("a stream at a member that cannot serve", () => {
 })
 
 describe("a removed member", () => {
-  it.scoped("learns of it after a partition, and serves again when it is added", () =>
+  it.effect("learns of it after a partition, and serves again when it is added", () =>
     slowly(Effect.gen(function*() {
       const { faults, follower, leader, origin, stores } = yield* three
       const [lost, { replica }] = [yield* follower, stores[yield* leader]]
@@ -131,7 +135,7 @@ describe("a removed member", () => {
 })
 
 describe("a watch at a single node", () => {
-  it.scoped.each(seedsTo(2))(
+  it.effect.each(seedsTo(2))(
     "survives orderly restarts, whatever is written before the stop: seed %i",
     (seed) =>
       slowly(Effect.gen(function*() {
@@ -149,7 +153,7 @@ describe("a watch at a single node", () => {
         const { port } = node.server.address
         const client = yield* connect([`http://127.0.0.1:${port}`])
         const seen = yield* collect(Stream.map(client.watch({ key: "k", from: 1 }), ({ events }) => events[0]))
-        const random = Random.make(seed)
+        const random = OldRandom.make(seed)
         for (let round = 1; round <= 3; round++) {
           const { server, stop, store } = node
           const noise = Effect.flatMap(
@@ -160,7 +164,7 @@ describe("a watch at a single node", () => {
           yield* until(() => seen.length === round)
           assert.deepEqual(seen.at(-1), { _tag: "Put", key: "k", value: "v" })
           yield* noise
-          yield* server.drainWith(Effect.zipRight(noise, stop))
+          yield* server.drainWith(Effect.andThen(noise, stop))
           node = yield* start(port)
         }
       }))

@@ -1,4 +1,4 @@
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { describe, expect, it } from "vitest"
 import * as Prng from "../../src/core/Prng.js"
 import { transactionOf } from "../../src/server/http/refusals.js"
@@ -40,10 +40,10 @@ describe("the body of a transaction", () => {
     const seen = { accepted: 0, refused: 0 }
     for (const body of bodies(2_000)) {
       const [fast, slow] = [transactionOf(body, limit), bySchema(body)]
-      expect(Either.isRight(fast), body).toBe(Either.isRight(slow))
-      if (Either.isRight(fast) && Either.isRight(slow)) {
+      expect(Result.isSuccess(fast), body).toBe(Result.isSuccess(slow))
+      if (Result.isSuccess(fast) && Result.isSuccess(slow)) {
         seen.accepted++
-        expect({ ...fast.right }, body).toEqual({ ...slow.right })
+        expect({ ...fast.success }, body).toEqual({ ...slow.success })
       } else {
         seen.refused++
         expect(JSON.stringify(fast), body).toBe(JSON.stringify(slow))

@@ -90,7 +90,7 @@ export const fakeStore = () => {
   }
   /** Proposes a command with an Effect, and counts the call. */
   const proposed = (command: Command, options: ProposeOptions | undefined) =>
-    Effect.async<Result, Unavailable | OutcomeUnknown>((resume) => {
+    Effect.callback<Result, Unavailable | OutcomeUnknown>((resume) => {
       control.fibers++
       propose(command, resume, options?.timeout)
     })
@@ -108,21 +108,21 @@ export const fakeStore = () => {
   }
   const store: KeyValueService = {
     get: (key, options) =>
-      Effect.async((resume) => {
+      Effect.callback((resume) => {
         control.fibers++
-        read((store) => Option.fromNullable(store.get(key)), resume, options?.level)
+        read((store) => Option.fromNullishOr(store.get(key)), resume, options?.level)
       }),
     put: (key, value, options) => Effect.asVoid(proposed({ _tag: "Put", key, value }, options)),
     delete: (key, options) => Effect.map(proposed({ _tag: "Delete", key }, options), ({ applied }) => applied),
     compareAndSet: (key, expected, value, options) =>
       Effect.map(
         proposed({ _tag: "CompareAndSet", key, from: expected ?? undefined, to: value }, options),
-        ({ applied, previous }) => ({ written: applied, found: Option.fromNullable(previous) })
+        ({ applied, previous }) => ({ written: applied, found: Option.fromNullishOr(previous) })
       ),
     entry: (key, options) =>
-      Effect.async((resume) => {
+      Effect.callback((resume) => {
         control.fibers++
-        read((store) => Option.fromNullable(entryOf(store, key)), resume, options?.level)
+        read((store) => Option.fromNullishOr(entryOf(store, key)), resume, options?.level)
       }),
     transact: unused,
     getBytes: unused,
@@ -132,7 +132,7 @@ export const fakeStore = () => {
     watch: unused,
     replica: {
       propose: unused,
-      read: (f, options) => Effect.async((resume) => read(f, resume, options?.level)),
+      read: (f, options) => Effect.callback((resume) => read(f, resume, options?.level)),
       unsafePropose: propose,
       unsafeRead: read,
       watch: () => Stream.empty,

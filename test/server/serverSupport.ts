@@ -35,7 +35,7 @@ export const serve = (maxInFlight = 64) =>
 
 /** Returns the answer of a server to these bytes, until it closes the connection. */
 export const converse = (port: number, text: string): Effect.Effect<string> =>
-  Effect.async((resume) => {
+  Effect.callback((resume) => {
     const socket = Net.connect({ port, host: "127.0.0.1" }, () => socket.write(text, "utf8"))
     let answer = ""
     socket.setEncoding("utf8").on("data", (chunk: string) => {

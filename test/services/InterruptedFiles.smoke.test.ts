@@ -6,8 +6,8 @@ import * as Stream from "effect/Stream"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import * as Files from "synod/cluster/internal/backup/files"
-import { turn } from "synod/edition/time/EventLoop"
 import * as Datasets from "synod/services/algorithms/Datasets"
+import { turn } from "synod/time/EventLoop"
 
 const temporary = Effect.acquireRelease(
   Effect.sync(() => fs.mkdtempSync(`${tmpdir()}/synod-interrupted-`)),
@@ -18,7 +18,7 @@ it.live("an interrupted archive leaves no file", () =>
   Effect.scoped(Effect.gen(function*() {
     const folder = yield* temporary
     for (let round = 0; round < 20; round++) {
-      const writing = yield* Effect.fork(Files.write(`${folder}/archive`, Stream.never))
+      const writing = yield* Effect.forkChild(Files.write(`${folder}/archive`, Stream.never))
       while (fs.readdirSync(folder).length === 0) yield* turn
       yield* Fiber.interrupt(writing)
       expect(fs.readdirSync(folder)).toEqual([])

@@ -16,11 +16,14 @@ import { it } from "../simulated.js"
 const options = { seeds: scaled(4, 20), preemption: 1, reduceFor: 0 }
 
 const rounds = <E>(round: Effect.Effect<unknown, E>) =>
-  Effect.repeatN(Effect.delay(Effect.timeout(round, "1 second"), 1), 40)
-const someTurns = Effect.flatMap(Random.nextIntBetween(0, 8), (turns) => Effect.repeatN(Effect.yieldNow(), turns))
+  Effect.repeat(Effect.delay(Effect.timeout(round, "1 second"), 1), { times: 40 })
+const someTurns = Effect.flatMap(
+  Random.nextIntBetween(0, 8, { halfOpen: true }),
+  (turns) => Effect.repeat(Effect.yieldNow, { times: turns })
+)
 
 const againAfterInterruption = <E>(call: Effect.Effect<unknown, E>) =>
-  Effect.flatMap(Effect.fork(call), (first) => Effect.all([someTurns, Fiber.interrupt(first), call]))
+  Effect.flatMap(Effect.forkChild(call), (first) => Effect.all([someTurns, Fiber.interrupt(first), call]))
 
 it.sim(
   "keys are listed after an interrupted listing",

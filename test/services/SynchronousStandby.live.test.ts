@@ -1,6 +1,5 @@
 /** PostgreSQL can show a commit that no synchronous standby has. Nothing that a failover takes back is reported. */
 import { PgClient } from "@effect/sql-pg/PgClient"
-import { SqlClient } from "@effect/sql/SqlClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -10,6 +9,7 @@ import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Schedule from "effect/Schedule"
+import { SqlClient } from "effect/sql/SqlClient"
 import * as Stream from "effect/Stream"
 import type { TxId } from "synod/services/commit/AtomicCommit"
 import { SharedLog } from "synod/services/consensus/SharedLog"
@@ -47,7 +47,7 @@ const untilWaiting = (admin: PgClient, count: number) =>
 /** Runs a step until it waits for the standby, and cuts that wait short. Its commit is then visible. */
 const cutShort = <A, E>(admin: PgClient, how: "cancel" | "terminate", step: Effect.Effect<A, E>) =>
   Effect.gen(function*() {
-    const fiber = yield* Effect.fork(step)
+    const fiber = yield* Effect.forkChild(step)
     yield* untilWaiting(admin, 1)
     const [{ begun }] = yield* admin.unsafe(`SELECT query_start::text AS begun, pg_${how}_backend(pid) ${waiting}`)
     yield* Effect.repeat(admin.unsafe(`SELECT ${waiting} AND query_start = '${begun}'`), {
@@ -89,7 +89,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
   })
   afterAll(() => [standby, primary].forEach((one) => one?.stop()))
 
-  it.scopedLive("a log does not start on a shared pool, which would confirm a commit whose wait was cancelled", () =>
+  it.live("a log does not start on a shared pool, which would confirm a commit whose wait was cancelled", () =>
     quiet(Effect.gen(function*() {
       yield* healthy
       expect(yield* Effect.flip(open(yield* clientOf("shared", primary.port), "refused"))).toMatchObject({
@@ -99,7 +99,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
       })
     })))
 
-  it.scopedLive.each([["terminate", "own"], ["terminate", "shared"], ["cancel", "own"]] as const)(
+  it.live.each([["terminate", "own"], ["terminate", "shared"], ["cancel", "own"]] as const)(
     "law: a log reports no entry that the standby lacks (%s, %s connections)",
     ([how, kind]) =>
       quiet(Effect.gen(function*() {
@@ -116,7 +116,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
         const append = yield* cutShort(admin, how, writer.append(entry))
         expect((yield* Effect.flip(Fiber.join(append)))._tag).toBe("LogOutcomeUnknown")
 
-        const reads = yield* Effect.forEach([writer.head, reader.read(1, 10), reader.snapshot.load], Effect.fork)
+        const reads = yield* Effect.forEach([writer.head, reader.read(1, 10), reader.snapshot.load], Effect.forkChild)
         yield* expectWaiting(admin, 3, reads)
         yield* requireStandby(admin, "*")
         expect(yield* Fiber.joinAll(reads)).toMatchObject([2, { through: 2 }, { value: { position: 1 } }])
@@ -124,7 +124,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
   )
 
   const steps = ["prepare", "commit", "abort"] as const
-  it.scopedLive.each([
+  it.live.each([
     ...sized(kinds.slice(0, 1), kinds).flatMap((kind) => steps.map((step) => [step, "cancel", kind] as const)),
     ["commit", "terminate", "own"] as const,
     ["abort", "terminate", "own"] as const
@@ -142,7 +142,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
         yield* expectWaiting(admin, 1, [answer])
 
         const restarted = yield* participantOf(yield* clientOf(kind, primary.port), id)
-        const recovery = yield* Effect.fork(Stream.runCollect(restarted.recover))
+        const recovery = yield* Effect.forkChild(Stream.runCollect(restarted.recover))
         yield* expectWaiting(admin, 2, [answer, recovery])
         yield* requireStandby(admin, "*")
         yield* Fiber.join(answer)
@@ -153,7 +153,7 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
   )
 
   // the last test, because it promotes the standby
-  it.scopedLive("branches that a failover brings back end as they were decided, and no other one is guessed", () =>
+  it.live("branches that a failover brings back end as they were decided, and no other one is guessed", () =>
     Effect.gen(function*() {
       const admin = yield* healthy
       const way = yield* address(primary.port)
@@ -180,14 +180,14 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
       yield* Fiber.join(commit)
 
       const messages: Array<string> = []
-      const clock = Clock.make()
+      const clock = Clock.Clock.defaultValue()
       const fast = Object.assign(Object.create(clock), {
-        sleep: (time: Duration.Duration) => clock.sleep(Duration.unsafeDivide(time, 100))
+        sleep: (time: Duration.Duration) => clock.sleep(Duration.divideUnsafe(time, 100))
       })
-      yield* participant.attend!(() => Effect.dieMessage("the coordinator may have forgotten a commit")).pipe(
-        Effect.withClock(fast),
+      yield* participant.attend!(() => Effect.die(new Error("the coordinator may have forgotten a commit"))).pipe(
+        Effect.provideService(Clock.Clock, fast),
         Effect.provide(
-          Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => messages.push(String(message))))
+          Logger.layer([Logger.make(({ message }) => messages.push(String(message)))])
         ),
         Effect.forkScoped
       )
@@ -198,5 +198,5 @@ describe.skipIf(binaries() === undefined)("with a synchronous standby", { concur
         { n: "4" },
         { n: "5" }
       ])
-    }).pipe(Effect.provide(Logger.remove(Logger.defaultLogger))))
+    }).pipe(Effect.provide(Logger.layer([]))))
 })

@@ -1,6 +1,7 @@
 /** Effect may suspend a fiber between its look at a condition and its wait. An event in between must still wake it. */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
@@ -19,15 +20,18 @@ const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 const options = { seeds: scaled(4, 8), preemption: 1, reduceFor: 0 }
 
 const rounds = <E, R>(round: Effect.Effect<unknown, E, R>) =>
-  Effect.repeatN(Effect.delay(Effect.timeout(round, "1 second"), 1), 40)
-const someTurns = Effect.flatMap(Random.nextIntBetween(0, 8), (turns) => Effect.repeatN(Effect.yieldNow(), turns))
+  Effect.repeat(Effect.delay(Effect.timeout(round, "1 second"), 1), { times: 40 })
+const someTurns = Effect.flatMap(
+  Random.nextIntBetween(0, 8, { halfOpen: true }),
+  (turns) => Effect.repeat(Effect.yieldNow, { times: turns })
+)
 
 it.sim(
   "a watch gets the last command",
   options,
   rounds(Effect.gen(function*() {
     const feed = new Feed(8)
-    const watcher = yield* Effect.fork(Stream.runHead(feed.watch(1)))
+    const watcher = yield* Effect.forkChild(Stream.runHead(feed.watch(1)))
     yield* someTurns
     const result = { revision: 1, executed: 1, results: [0] }
     feed.push({ index: 1, command: { commands: [0], bytes: [] }, result } as never)
@@ -40,9 +44,9 @@ it.sim(
   options,
   rounds(Effect.scoped(Effect.gen(function*() {
     const withLock = (yield* DistributedLock).withLock("x", { timeout: "1 minute" })
-    const inside = yield* Effect.makeLatch()
-    const straggler = withLock(() => Effect.zipRight(inside.open, Effect.repeatN(someTurns, 1)))
-    yield* withLock(() => Effect.zipRight(Effect.forkScoped(straggler), inside.await))
+    const inside = yield* Latch.make()
+    const straggler = withLock(() => Effect.andThen(inside.open, Effect.repeat(someTurns, { times: 1 })))
+    yield* withLock(() => Effect.andThen(Effect.forkScoped(straggler), inside.await))
     yield* withLock(() => Effect.void)
   }))).pipe(Effect.provide(DistributedLock.layerMemory))
 )
@@ -65,8 +69,8 @@ it.sim(
     const disk = MemoryDisk.make({ sync: "manual" })
     const journal = yield* disk.storage.open({ node: a, cluster: "test" })
     const upTo = journal.unsafeAppend([new Uint8Array(1)], () => {})
-    const checkpoint = yield* Effect.fork(journal.checkpoint(new Uint8Array(1), upTo))
-    yield* Effect.yieldNow()
+    const checkpoint = yield* Effect.forkChild(journal.checkpoint(new Uint8Array(1), upTo))
+    yield* Effect.yieldNow
     disk.sync(a)
     yield* Fiber.join(checkpoint)
   })))
@@ -76,15 +80,15 @@ it.sim(
   "a stream of events delivers the last one",
   options,
   Effect.gen(function*() {
-    const listeners = new Listeners<Effect.Latch>()
-    yield* Effect.fork(Stream.runForEach(listeners.stream, (arrived) => arrived.open))
-    yield* rounds(Effect.repeatN(
+    const listeners = new Listeners<Latch.Latch>()
+    yield* Effect.forkChild(Stream.runForEach(listeners.stream, (arrived) => arrived.open))
+    yield* rounds(Effect.repeat(
       Effect.gen(function*() {
-        const arrived = yield* Effect.zipRight(someTurns, Effect.makeLatch())
+        const arrived = yield* Effect.andThen(someTurns, Latch.make())
         listeners.tell(arrived)
         yield* arrived.await
       }),
-      3
+      { times: 3 }
     ))
   })
 )

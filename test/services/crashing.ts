@@ -1,7 +1,6 @@
 /** Nodes that crash with what their disks have not synced, and that start again with any release of a machine. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
@@ -40,7 +39,7 @@ const slowly = (disk: MemoryDisk.MemoryDisk, node: NodeId.NodeId, choice: Choice
       }
       return {
         ...journal,
-        append: (frame) => Effect.zipRight(Effect.sync(soon), journal.append(frame)),
+        append: (frame) => Effect.andThen(Effect.sync(soon), journal.append(frame)),
         unsafeAppend: (frame, done) => {
           soon()
           return journal.unsafeAppend(frame, done)
@@ -62,7 +61,7 @@ export const make = <S, C, R>(
     ))
     const faults = Context.get(network, FaultInjection.FaultInjection)
     const scope = yield* Effect.scope
-    const scopes = new Map<string, Scope.CloseableScope>()
+    const scopes = new Map<string, Scope.Closeable>()
     const disks = new Map<string, MemoryDisk.MemoryDisk>()
     const cuts = new Map<string, Grudge.Grudge>()
     let seed = choice.below(1_000_000, "seed")
@@ -77,7 +76,7 @@ export const make = <S, C, R>(
       Effect.gen(function*() {
         const disk = disks.get(node) ?? MemoryDisk.make({ sync: "manual" })
         disks.set(node, disk)
-        const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)
+        const own = yield* Scope.fork(scope, "sequential")
         scopes.set(node, own)
         const joins = !voters.includes(node)
         const layer = algorithms[algorithm]({ node, nodes: voters, joins, seed: ++seed, ...options }).pipe(
@@ -86,7 +85,7 @@ export const make = <S, C, R>(
         )
         return yield* Layer.build(layer).pipe(
           Effect.flatMap((built) => Context.get(built, ReplicatedStateMachine.Consensus).replicate(machine)),
-          Scope.extend(own),
+          Scope.provide(own),
           Effect.onError(() => Scope.close(own, Exit.void))
         )
       })

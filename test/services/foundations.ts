@@ -1,7 +1,6 @@
 /** Nodes on any foundation that stop, crash, and start again with any release of a machine. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
@@ -29,7 +28,7 @@ export const foundation = (kind: Foundation, nodes: ReadonlyArray<string>, optio
     const network = yield* Layer.build(Network.layerMemory({ serialise: true }))
     const disk = MemoryDisk.make()
     const log = MemoryLog.make()
-    const scopes = new Map<string, Scope.CloseableScope>()
+    const scopes = new Map<string, Scope.Closeable>()
     const crashed = new Set<string>()
     let seed = 0
 
@@ -55,7 +54,7 @@ export const foundation = (kind: Foundation, nodes: ReadonlyArray<string>, optio
     const layerOf = (node: string): Layer.Layer<ReplicatedStateMachine.Consensus, unknown> => {
       const all = { node, nodes, seed: ++seed, ...options }
       if (kind === "a shared log") {
-        return Layer.provide(LogConsensus.layer({ ...all, cluster: "test" }), Layer.scoped(SharedLog, logOf(node)))
+        return Layer.provide(LogConsensus.layer({ ...all, cluster: "test" }), Layer.effect(SharedLog, logOf(node)))
       }
       const joins = !nodes.includes(node)
       const algorithm = kind === "PBFT"
@@ -68,11 +67,11 @@ export const foundation = (kind: Foundation, nodes: ReadonlyArray<string>, optio
       Effect.gen(function*() {
         if (scopes.has(node)) yield* stop(node)
         crashed.delete(node)
-        const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)
+        const own = yield* Scope.fork(scope, "sequential")
         scopes.set(node, own)
         return yield* Layer.build(layerOf(node)).pipe(
           Effect.flatMap((built) => Context.get(built, ReplicatedStateMachine.Consensus).replicate(machine)),
-          Scope.extend(own)
+          Scope.provide(own)
         )
       })
     const crash = (node: string) =>

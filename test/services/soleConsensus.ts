@@ -3,16 +3,16 @@
  * and decoded, as between real nodes.
  */
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
 import * as NodeId from "synod/core/NodeId"
 import { decodeSync, encodeSync } from "synod/network/Codec"
 import { sole } from "synod/services/consensus/internal/replica/soleReplica"
 import type { ConsensusService, Machine, Outcome, Replica, Status } from "synod/services/ReplicatedStateMachine"
+import * as OldExit from "../old/Exit.js"
 
 const status: Status = { role: "leader", node: NodeId.make("a"), leader: NodeId.make("a") } as Status
 
-const absent = Effect.dieMessage("a consensus of one process has no members")
+const absent = Effect.die(new Error("a consensus of one process has no members"))
 
 const snapshotEvery = 10
 
@@ -31,11 +31,11 @@ const replicaOf = <S, C, R>(machine: Machine<S, C, R>): Replica<S, C, R> => {
   return {
     ...replica,
     propose: (command) =>
-      Effect.async((resume) =>
+      Effect.callback((resume) =>
         replica.unsafePropose(
           command,
           (outcome: Outcome<R>) =>
-            resume(Exit.matchEffect(outcome, { onFailure: Effect.failCause, onSuccess: Effect.succeed }))
+            resume(OldExit.matchEffect(outcome, { onFailure: Effect.failCause, onSuccess: Effect.succeed }))
         )
       ),
     changeMembership: () => absent,

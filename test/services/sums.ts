@@ -1,7 +1,6 @@
 /** Clusters whose nodes run different versions of the code of one machine, on virtual time. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -15,6 +14,7 @@ import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
+import * as OldLayer from "../old/Layer.js"
 
 export const names = ["Raft", "Multi-Paxos"] as const
 
@@ -41,7 +41,7 @@ export interface Code {
   /** Like the machines of Synod, it has no digests of batches, so only the comparison of states finds a difference. */
   readonly isInitialFixed?: boolean
   readonly version?: number
-  readonly state?: Schema.Schema<Sum>
+  readonly state?: Schema.Codec<Sum>
 }
 
 interface Sum {
@@ -70,7 +70,7 @@ export type Replica = ReplicatedStateMachine.Replica<
 >
 
 const diskThatOpensIn = (millis: number) =>
-  Layer.map(Storage.layerMemory, (disk) => {
+  OldLayer.map(Storage.layerMemory, (disk) => {
     const storage = Context.get(disk, Storage.Storage)
     return Context.make(Storage.Storage, {
       ...storage,
@@ -92,19 +92,19 @@ export const cluster = (
     const disks = new Map<string, Context.Context<Storage.Storage>>()
     const scope = yield* Effect.scope
     const replicas: Record<string, Replica> = {}
-    const scopes: Record<string, Scope.CloseableScope> = {}
+    const scopes: Record<string, Scope.Closeable> = {}
     let seed = 0
     const start = (node: string, code: Code) =>
       Effect.gen(function*() {
-        const disk = disks.get(node) ?? (yield* Layer.build(diskThatOpensIn(opensIn)).pipe(Scope.extend(scope)))
+        const disk = disks.get(node) ?? (yield* Layer.build(diskThatOpensIn(opensIn)).pipe(Scope.provide(scope)))
         disks.set(node, disk)
-        const own = scopes[node] = yield* Scope.fork(scope, ExecutionStrategy.sequential)
+        const own = scopes[node] = yield* Scope.fork(scope, "sequential")
         const layer = algorithms[name]({ node, nodes, seed: ++seed, ...options }).pipe(
           Layer.provide(Layer.succeedContext(Context.mergeAll(network, disk, log)))
         )
         replicas[node] = yield* Layer.build(layer).pipe(
           Effect.flatMap((built) => Context.get(built, ReplicatedStateMachine.Consensus).replicate(sums(code))),
-          Scope.extend(own)
+          Scope.provide(own)
         )
       })
     for (const [i, node] of nodes.entries()) yield* start(node, codes[i]!)
@@ -119,4 +119,4 @@ export const cluster = (
   })
 
 export const until = (condition: Effect.Effect<boolean>): Effect.Effect<void> =>
-  Effect.flatMap(condition, (holds) => holds ? Effect.void : Effect.zipRight(Effect.sleep(50), until(condition)))
+  Effect.flatMap(condition, (holds) => holds ? Effect.void : Effect.andThen(Effect.sleep(50), until(condition)))

@@ -1,11 +1,9 @@
 /** Clusters of key-value nodes in one process, over any network and storage, on virtual or real time. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
 import * as Scope from "effect/Scope"
 import * as fs from "node:fs"
 import * as os from "node:os"
@@ -51,7 +49,7 @@ const start = (
 
 /** Does not log intended crashes. */
 export const quiet = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Logger.withMinimumLogLevel(effect, LogLevel.None)
+  Effect.provideService(effect, References.MinimumLogLevel, "None")
 
 /** Three nodes, with faults; each can be stopped, and started again from what it stored. */
 export interface Cluster {
@@ -113,7 +111,7 @@ export const tcpGrounds = (storage: Layer.Layer<Storage.Storage>): Grounds =>
   })
 
 /** Files in a folder of their own, removed when the Scope closes. */
-export const fileLayer: Layer.Layer<Storage.Storage> = Layer.unwrapScoped(
+export const fileLayer: Layer.Layer<Storage.Storage> = Layer.unwrap(
   Effect.map(
     Effect.acquireRelease(
       Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "synod-services-"))),
@@ -125,19 +123,19 @@ export const fileLayer: Layer.Layer<Storage.Storage> = Layer.unwrapScoped(
 
 export const cluster = <E>(
   options: Partial<Raft.Options>,
-  groundsOf: Effect.Effect<Effect.Effect.Success<Grounds>, E, Scope.Scope>,
+  groundsOf: Effect.Effect<Effect.Success<Grounds>, E, Scope.Scope>,
   algorithm: Algorithm = Raft.layer,
   store = KeyValue.layer
 ): Effect.Effect<Cluster, StartError | E, Scope.Scope> =>
   Effect.gen(function*() {
     const grounds = yield* groundsOf
     const scope = yield* Effect.scope
-    const scopes: Record<string, Scope.CloseableScope> = {}
+    const scopes: Record<string, Scope.Closeable> = {}
     const stores: Record<string, Store> = {}
     const restart = (name: Name) =>
       Effect.gen(function*() {
-        const own = scopes[name] = yield* Scope.fork(scope, ExecutionStrategy.sequential)
-        stores[name] = yield* Scope.extend(start(algorithm, name, grounds[name], options, store), own)
+        const own = scopes[name] = yield* Scope.fork(scope, "sequential")
+        stores[name] = yield* Scope.provide(start(algorithm, name, grounds[name], options, store), own)
       })
     for (const name of names) yield* restart(name)
     const live = (role: (status: string) => boolean): Effect.Effect<Name> =>

@@ -7,7 +7,7 @@ import { cluster, fileStorage, life, node, recovered, temporary, text } from "./
 const written = Effect.tap(temporary, (folder) => life(fileStorage(folder), (journal) => journal.append([text("a")])))
 
 describe.skipIf(process.platform === "win32")("a folder is not new", () => {
-  it.scopedLive.each(["HEADER", "CHECKPOINT"])(
+  it.live.each(["HEADER", "CHECKPOINT"])(
     "if its %s is a link to a missing file",
     (name) =>
       Effect.gen(function*() {
@@ -17,7 +17,7 @@ describe.skipIf(process.platform === "win32")("a folder is not new", () => {
       })
   )
 
-  it.scopedLive("if it is a link to a missing folder", () =>
+  it.live("if it is a link to a missing folder", () =>
     Effect.gen(function*() {
       const folder = yield* temporary
       fs.symlinkSync(`${folder}/unmounted`, `${folder}/data`)
@@ -29,7 +29,7 @@ describe.skipIf(process.platform === "win32")("a folder is not new", () => {
       expect(fs.readdirSync(folder)).toEqual(["data"])
     }))
 
-  it.scopedLive("if the system cannot tell whether it exists", () =>
+  it.live("if the system cannot tell whether it exists", () =>
     Effect.gen(function*() {
       const folder = yield* temporary
       fs.symlinkSync(`${folder}/loop`, `${folder}/loop`)
@@ -37,7 +37,7 @@ describe.skipIf(process.platform === "win32")("a folder is not new", () => {
       expect(yield* Effect.flip(listing)).toMatchObject({ code: "ELOOP" })
     }))
 
-  it.scopedLive("if another program has renamed its files", () =>
+  it.live("if another program has renamed its files", () =>
     Effect.gen(function*() {
       const folder = yield* written
       for (const name of fs.readdirSync(folder)) fs.renameSync(`${folder}/${name}`, `${folder}/${name}.gz`)

@@ -1,7 +1,7 @@
 /** Journals whose files were damaged, truncated or lost. */
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as fs from "node:fs"
 import { type FileSystem, nodeFileSystem } from "../../src/storage/internal/FileSystem.js"
 import { markBytes } from "../../src/storage/internal/Format.js"
@@ -34,7 +34,7 @@ const losing: FileSystem = {
 }
 
 /** Waits for the event loop, so that an idle journal has written its mark. */
-const turn: Effect.Effect<void> = Effect.async((resume) => {
+const turn: Effect.Effect<void> = Effect.callback((resume) => {
   setImmediate(() => setImmediate(() => resume(Effect.void)))
 })
 
@@ -48,8 +48,8 @@ const smallLog = (end: End) =>
       fileStorage(directory, {}, end === "power" ? losing : nodeFileSystem),
       (journal) =>
         Effect.forEach(values, (value) => journal.append(value.split("|").map(text)), { discard: true }).pipe(
-          Effect.zipRight(turn),
-          Effect.zipRight(Effect.sync(() => filesOf(directory)))
+          Effect.andThen(turn),
+          Effect.andThen(Effect.sync(() => filesOf(directory)))
         )
     )
     return end === "closed" ? filesOf(directory) : killed
@@ -69,16 +69,16 @@ const segment = "segment-0000000000000001.log"
 const judge = (directory: string, files: ReadonlyMap<string, Uint8Array>, where: string) =>
   Effect.gen(function*() {
     restore(directory, files)
-    const result = yield* Effect.either(recovered(fileStorage(directory)))
-    if (Either.isRight(result)) {
-      const found = show(result.right.frames)
+    const result = yield* Effect.result(recovered(fileStorage(directory)))
+    if (Result.isSuccess(result)) {
+      const found = show(result.success.frames)
       const all = show(values.map((value) => value.split("|").map(text)))
       expect(found.length, where).toBeGreaterThanOrEqual(values.length - 1)
       expect(found, where).toEqual(all.slice(0, found.length))
       expect(show((yield* recovered(fileStorage(directory))).frames), where).toEqual(found)
       return found.length === all.length ? "whole" : "cut"
     }
-    expect(result.left._tag, where).toBe("StorageCorrupt")
+    expect(result.failure._tag, where).toBe("StorageCorrupt")
     for (const [name, bytes] of files) {
       expect(Buffer.compare(fs.readFileSync(`${directory}/${name}`), bytes), `${where}: ${name}`).toBe(0)
     }
@@ -89,7 +89,7 @@ describe("damage", () => {
   for (
     const [end, isCut] of [...inSoak(["closed", false] as const), ["killed", false], ["power", true]] as const
   ) {
-    it.scoped(
+    it.effect(
       `a flipped byte anywhere in a segment is detected${isCut ? ", or removes at most the last frame" : ""}: ${end}`,
       () =>
         Effect.gen(function*() {
@@ -111,7 +111,7 @@ describe("damage", () => {
     )
   }
 
-  it.scoped("a truncated segment is detected at every length", () =>
+  it.effect("a truncated segment is detected at every length", () =>
     Effect.gen(function*() {
       const log = yield* smallLog("power")
       const directory = yield* temporary
@@ -122,7 +122,7 @@ describe("damage", () => {
       }
     }))
 
-  it.scoped("a damaged last frame is detected also after a power loss, if one sector has the frame and its mark", () =>
+  it.effect("a damaged last frame is detected also after a power loss, if one sector has the frame and its mark", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const storage = fileStorage(directory, {}, losing)
@@ -140,7 +140,7 @@ describe("damage", () => {
       expect(error.message).toContain("a mark")
     }))
 
-  it.scoped("an error names the file and the offset of the first missing frame", () =>
+  it.effect("an error names the file and the offset of the first missing frame", () =>
     Effect.gen(function*() {
       const log = yield* smallLog("power")
       const directory = yield* temporary
@@ -152,7 +152,7 @@ describe("damage", () => {
       expect(error.message).toContain("at byte 112")
     }))
 
-  it.scoped("a flipped byte anywhere in the header is detected, and so is a missing header", () =>
+  it.effect("a flipped byte anywhere in the header is detected, and so is a missing header", () =>
     Effect.gen(function*() {
       const log = yield* smallLog("power")
       const directory = yield* temporary
@@ -167,7 +167,7 @@ describe("damage", () => {
       expect(yield* judge(directory, without, "no header")).toBe("refused")
     }))
 
-  it.scoped("an interrupted batch is removed from its gap on, even if later frames of it reached the disk", () =>
+  it.effect("an interrupted batch is removed from its gap on, even if later frames of it reached the disk", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const storage = fileStorage(directory, {}, losing)
@@ -193,7 +193,7 @@ describe("damage", () => {
     }))
 
   for (const end of ["closed", "killed"] as const) {
-    it.scoped(`missing segments are detected, also the last one or all of them: ${end}`, () =>
+    it.effect(`missing segments are detected, also the last one or all of them: ${end}`, () =>
       Effect.gen(function*() {
         const directory = yield* temporary
         const storage = fileStorage(directory)
@@ -223,7 +223,7 @@ describe("damage", () => {
       }))
   }
 
-  it.scoped("a damaged checkpoint, a missing segment and a gap in an older segment are detected", () =>
+  it.effect("a damaged checkpoint, a missing segment and a gap in an older segment are detected", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const storage = fileStorage(directory)
@@ -280,7 +280,7 @@ const failing = (nth: number, code: string): { readonly files: FileSystem; reado
 }
 
 describe("a failing file system", () => {
-  it.scoped(
+  it.effect(
     "at any operation: the journal stays failed, every pending append gets the error, and acknowledged frames remain",
     () =>
       Effect.gen(function*() {
@@ -289,7 +289,7 @@ describe("a failing file system", () => {
           const directory = yield* temporary
           const disk = failing(nth, "ENOSPC")
           const acknowledged: Array<string> = []
-          const outcome = yield* Effect.either(
+          const outcome = yield* Effect.result(
             life(fileStorage(directory, {}, disk.files), (journal) =>
               Effect.gen(function*() {
                 for (let i = 0; i < 3; i++) {
@@ -301,14 +301,14 @@ describe("a failing file system", () => {
                     })
                   append(`${i}a`)
                   append(`${i}b`)
-                  const last = yield* Effect.either(journal.append([]))
+                  const last = yield* Effect.result(journal.append([]))
                   expect(errors.length).toBe(2)
-                  if (Either.isLeft(last)) {
-                    expect(last.left._tag).toBe("StorageFailed")
-                    expect(last.left.message).toContain("the disk is full (ENOSPC)")
-                    const checkpoint = yield* Effect.either(journal.checkpoint(text("c"), 0))
-                    expect(Either.isLeft(checkpoint)).toBe(true)
-                    expect(yield* Effect.orDie(Effect.flip(journal.append([text("later")])))).toBe(last.left)
+                  if (Result.isFailure(last)) {
+                    expect(last.failure._tag).toBe("StorageFailed")
+                    expect(last.failure.message).toContain("the disk is full (ENOSPC)")
+                    const checkpoint = yield* Effect.result(journal.checkpoint(text("c"), 0))
+                    expect(Result.isFailure(checkpoint)).toBe(true)
+                    expect(yield* Effect.orDie(Effect.flip(journal.append([text("later")])))).toBe(last.failure)
                     return
                   }
                   if (i === 1) {
@@ -317,8 +317,8 @@ describe("a failing file system", () => {
                 }
               }))
           )
-          if (Either.isLeft(outcome)) {
-            expect(outcome.left._tag).toBe("StorageFailed")
+          if (Result.isFailure(outcome)) {
+            expect(outcome.failure._tag).toBe("StorageFailed")
           }
           const after = yield* recovered(fileStorage(directory))
           const expected = show(after.frames).map((frame) => frame.slice(0, 2)).filter((value) =>
@@ -340,7 +340,7 @@ describe("a failing file system", () => {
 })
 
 describe("group commit", () => {
-  it.scoped("acknowledges only after a sync, runs one sync at a time, and forms the next batch meanwhile", () =>
+  it.effect("acknowledges only after a sync, runs one sync at a time, and forms the next batch meanwhile", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const held: Array<() => void> = []
@@ -354,7 +354,7 @@ describe("group commit", () => {
           arrived()
         }
       }
-      const reached = Effect.async<void>((resume) => {
+      const reached = Effect.callback<void>((resume) => {
         arrived = () => resume(Effect.void)
         if (held.length > 0) arrived()
       })
@@ -363,7 +363,7 @@ describe("group commit", () => {
           const heard: Array<number> = []
           journal.unsafeAppend([text("1")], () => heard.push(1))
           yield* reached
-          const last = Effect.async<void>((resume) => {
+          const last = Effect.callback<void>((resume) => {
             journal.unsafeAppend([text("2")], () => heard.push(2))
             journal.unsafeAppend([text("3")], () => resume(Effect.void))
             arrived = () => held.shift()?.()

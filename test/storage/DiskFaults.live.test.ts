@@ -1,17 +1,18 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as Choice from "../../src/core/Choice.js"
 import * as DiskFaults from "../../src/storage/DiskFaults.js"
 import * as MemoryDisk from "../../src/storage/MemoryDisk.js"
 import { layerMemoryDisk, Storage, type StorageService } from "../../src/storage/Storage.js"
+import * as OldEffect from "../old/Effect.js"
 import { fileStorage, life, node, recovered, show, temporary, text } from "./support.js"
 
 const storages: ReadonlyArray<[string, Effect.Effect<StorageService, never, Scope.Scope>]> = [
@@ -22,13 +23,13 @@ const storages: ReadonlyArray<[string, Effect.Effect<StorageService, never, Scop
 const codes: ReadonlyArray<DiskFaults.FailureCode> = ["ENOSPC", "EDQUOT", "EIO", "EROFS"]
 
 /** Waits for the event loop, so that the memory disk has answered. */
-const turn: Effect.Effect<void> = Effect.async((resume) => {
+const turn: Effect.Effect<void> = Effect.callback((resume) => {
   setImmediate(() => resume(Effect.void))
 })
 
 for (const [name, make] of storages) {
   describe(`DiskFaults over ${name}`, () => {
-    it.scoped("without faults, a journal works as before", () =>
+    it.effect("without faults, a journal works as before", () =>
       Effect.gen(function*() {
         const { control, decorated } = DiskFaults.make(yield* make)
         yield* life(decorated, (journal) =>
@@ -46,7 +47,7 @@ for (const [name, make] of storages) {
       }))
 
     for (const code of codes) {
-      it.scoped(`${code}: unacknowledged frames get the error, others remain, the journal stays failed`, () =>
+      it.effect(`${code}: unacknowledged frames get the error, others remain, the journal stays failed`, () =>
         Effect.gen(function*() {
           const { control, decorated } = DiskFaults.make(yield* make)
           yield* life(decorated, (journal) =>
@@ -77,7 +78,7 @@ for (const [name, make] of storages) {
         }))
     }
 
-    it.scoped("an open and a checkpoint on a full disk fail and change nothing", () =>
+    it.effect("an open and a checkpoint on a full disk fail and change nothing", () =>
       Effect.gen(function*() {
         const { control, decorated } = DiskFaults.make(yield* make)
         yield* life(decorated, (journal) =>
@@ -109,7 +110,7 @@ const onMemory = (plan: DiskFaults.Plan) => {
 }
 
 describe("DiskFaults.layer", () => {
-  it.scoped("a slow disk acknowledges later but in order, even if its delays vary", () =>
+  it.effect("a slow disk acknowledges later but in order, even if its delays vary", () =>
     Effect.gen(function*() {
       const { control, storage } = yield* onMemory({
         choice: Choice.random(3),
@@ -127,7 +128,7 @@ describe("DiskFaults.layer", () => {
           expect(heard.length).toBeLessThan(50)
           yield* TestClock.adjust("50 millis")
           expect(heard).toEqual(all)
-          const checkpoint = yield* Effect.fork(journal.checkpoint(text("c"), 50))
+          const checkpoint = yield* Effect.forkChild(journal.checkpoint(text("c"), 50))
           yield* turn
           expect(journal.stats().checkpoints).toBe(0)
           yield* TestClock.adjust("100 millis")
@@ -136,7 +137,7 @@ describe("DiskFaults.layer", () => {
       expect((yield* control.stats).delayed).toBe(50)
     }))
 
-  it.scoped("a stalled disk acknowledges nothing until it is released, but reports a failure immediately", () =>
+  it.effect("a stalled disk acknowledges nothing until it is released, but reports a failure immediately", () =>
     Effect.gen(function*() {
       const { control, storage } = yield* onMemory({})
       yield* life(storage, (journal) =>
@@ -161,13 +162,13 @@ describe("DiskFaults.layer", () => {
         }))
     }))
 
-  it.scoped("when the journal closes, delayed frames are acknowledged, because they are durable", () =>
+  it.effect("when the journal closes, delayed frames are acknowledged, because they are durable", () =>
     Effect.gen(function*() {
       const { control, storage } = yield* onMemory({ faults: { delay: { min: 10, max: 10 } } })
       const heard: Array<string> = []
       yield* control.stall(node)
       yield* life(storage, (journal) =>
-        Effect.zipRight(
+        Effect.andThen(
           Effect.sync(() => {
             for (const value of ["a", "b"]) {
               journal.unsafeAppend([text(value)], (error) => heard.push(`${value} ${error?._tag ?? "durable"}`))
@@ -180,7 +181,7 @@ describe("DiskFaults.layer", () => {
       expect(show((yield* recovered(storage)).frames)).toEqual(["a", "b"])
     }))
 
-  it.scoped("passes on rejections of the real journal", () =>
+  it.effect("passes on rejections of the real journal", () =>
     Effect.gen(function*() {
       const { decorated } = DiskFaults.make(MemoryDisk.make({ maxFrameBytes: 100 }).storage, {
         faults: { delay: { min: 5, max: 5 } }
@@ -191,17 +192,17 @@ describe("DiskFaults.layer", () => {
         }))
     }))
 
-  it.scoped("without a choice, failures occur at their rate, and the seed that repeats them is logged", () =>
+  it.effect("without a choice, failures occur at their rate, and the seed that repeats them is logged", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
-      const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
+      const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
       const run = (plan: DiskFaults.Plan) =>
         Effect.gen(function*() {
           const { storage } = yield* onMemory({ ...plan, faults: { failure: { code: "EIO", probability: 0.1 } } })
           const lengths: Array<number> = []
           for (let i = 0; i < 20; i++) {
             const appended = life(storage, (journal) =>
-              Effect.iterate(0, {
+              OldEffect.iterate(0, {
                 while: (n) => n >= 0 && n < 1_000,
                 body: (n) =>
                   Effect.match(journal.append([]), {
@@ -223,7 +224,7 @@ describe("DiskFaults.layer", () => {
       expect(lines.length).toBe(1)
     }))
 
-  it.scoped("random failures occur at their rate, and equal seeds fail at the same operations", () =>
+  it.effect("random failures occur at their rate, and equal seeds fail at the same operations", () =>
     Effect.gen(function*() {
       const run = (seed: number) =>
         Effect.gen(function*() {
@@ -233,18 +234,18 @@ describe("DiskFaults.layer", () => {
           })
           const lengths: Array<number> = []
           for (let i = 0; i < 60; i++) {
-            const lived = yield* Effect.either(life(storage, (journal) =>
+            const lived = yield* Effect.result(life(storage, (journal) =>
               Effect.gen(function*() {
                 let n = 0
                 while (yield* Effect.isSuccess(journal.append([]))) n++
                 return n
               })))
-            if (Either.isRight(lived)) lengths.push(lived.right)
+            if (Result.isSuccess(lived)) lengths.push(lived.success)
           }
           return {
             lengths,
             ...(yield* control.stats),
-            frames: (yield* Effect.zipRight(control.heal, recovered(storage))).frames.length
+            frames: (yield* Effect.andThen(control.heal, recovered(storage))).frames.length
           }
         })
       const first = yield* run(1)

@@ -8,7 +8,7 @@ import { nodeFileSystem } from "synod/storage/internal/FileSystem"
 import type { Journal } from "synod/storage/Storage"
 import { temporary } from "./support.js"
 
-it.scopedLive("the folders of a state on disk are synced when they have their content", () =>
+it.live("the folders of a state on disk are synced when they have their content", () =>
   Effect.gen(function*() {
     const folder = fs.realpathSync(yield* temporary)
     const synced = new Map<string, ReadonlyArray<string>>()

@@ -35,7 +35,7 @@ const names = ["Stock", "stock", "STOCK", "a/b", "a%2Fb", "..", "L".repeat(500),
 
 describe("journals with names", () => {
   for (const disk of ["that is case-sensitive", "that is not"]) {
-    it.scopedLive(`law: each journal recovers its own frames, on a disk ${disk}`, () =>
+    it.live(`law: each journal recovers its own frames, on a disk ${disk}`, () =>
       Effect.gen(function*() {
         const root = yield* temporary
         const storage = fileStorage(root, {}, disk === "that is not" ? careless(root) : nodeFileSystem)

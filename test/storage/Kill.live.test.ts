@@ -119,7 +119,7 @@ const killAfter = (script: string, directory: string, count: number): Promise<nu
 const rounds = scaled(6)
 
 describe("real processes", () => {
-  it.scoped(
+  it.effect(
     "processes killed at random moments lose no acknowledged frame, and the lock of a dead holder is taken over",
     () =>
       Effect.gen(function*() {
@@ -151,7 +151,7 @@ describe("real processes", () => {
       })
   )
 
-  it.scoped("a folder that a running process holds is refused", () =>
+  it.effect("a folder that a running process holds is refused", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       yield* life(fileStorage(directory), () => Effect.void)
@@ -166,7 +166,7 @@ describe("real processes", () => {
       expect((yield* recovered(fileStorage(directory))).incarnation).toBe(2)
     }))
 
-  it.scoped(
+  it.effect(
     "of several processes that compete for a folder and get killed, at most one holds it at a time",
     () =>
       Effect.gen(function*() {
@@ -191,7 +191,7 @@ describe("real processes", () => {
       })
   )
 
-  it.scoped("a file system without space fails the journal with its error code, and acknowledged frames remain", () =>
+  it.effect("a file system without space fails the journal with its error code, and acknowledged frames remain", () =>
     Effect.gen(function*() {
       const folder = yield* temporary
       const directory = yield* temporary

@@ -10,7 +10,7 @@ const original = crc32c.buf
 
 /** Node reads and writes at most 2^31 - 1 bytes at once. These tests use a few bytes per call instead. */
 describe("files that need several calls to read or write", () => {
-  it.scoped("are written and read completely", () =>
+  it.effect("are written and read completely", () =>
     Effect.gen(function*() {
       const path = `${yield* temporary}/file`
       const bytes = Uint8Array.from({ length: 1_000 }, (_, i) => i % 251)
@@ -20,7 +20,7 @@ describe("files that need several calls to read or write", () => {
         nodeFileSystem.write(fd, bytes, offset, length, position, done)
       }
       const fd = fs.openSync(path, "w")
-      const error = yield* Effect.async<Error | null>((resume) =>
+      const error = yield* Effect.callback<Error | null>((resume) =>
         writeAll(write, fd, bytes, bytes.length, 0, (error) => resume(Effect.succeed(error)), 300)
       )
       fs.closeSync(fd)
@@ -30,7 +30,7 @@ describe("files that need several calls to read or write", () => {
       }
     }))
 
-  it.scoped("a checkpoint is recovered completely if the journal reads in small pieces", () =>
+  it.effect("a checkpoint is recovered completely if the journal reads in small pieces", () =>
     Effect.gen(function*() {
       const files = { ...nodeFileSystem, readFile: (path: string) => readWhole(path, 1_000) }
       const storage = fileStorage(yield* temporary, {}, files)
@@ -41,7 +41,7 @@ describe("files that need several calls to read or write", () => {
 })
 
 describe("a large journal", () => {
-  it.scopedLive("is checked in short turns when it is opened", () =>
+  it.live("is checked in short turns when it is opened", () =>
     Effect.gen(function*() {
       const storage = fileStorage(yield* temporary, { segmentBytes: 4_194_304 })
       const bytes = new Uint8Array(1_048_576).fill(7)

@@ -44,7 +44,7 @@ const start = (script: string, directory: string): Effect.Effect<ChildProcess, n
     (running) => Effect.sync(() => running.kill("SIGKILL"))
   )
 const said = (running: ChildProcess): Effect.Effect<string> =>
-  Effect.async((resume) => {
+  Effect.callback((resume) => {
     running.stdout?.once("data", (data) => resume(Effect.succeed(String(data))))
   })
 
@@ -63,7 +63,7 @@ const fromElsewhere = (directory: string) => {
 }
 
 describe("a folder that two processes want to open", () => {
-  it.scoped.skipIf(!hasNamespaces)(
+  it.effect.skipIf(!hasNamespaces)(
     "a container that cannot see the holder's process is refused, and a killed holder is replaced immediately",
     () =>
       Effect.gen(function*() {
@@ -79,12 +79,12 @@ describe("a folder that two processes want to open", () => {
       })
   )
 
-  it.scoped("a thread holds the lock until it ends, in any way", () =>
+  it.effect("a thread holds the lock until it ends, in any way", () =>
     Effect.gen(function*() {
       const [script, directory] = [yield* program, yield* temporary]
       const thread = new Worker(script, { workerData: directory })
       expect(
-        yield* Effect.async<string>((resume) => {
+        yield* Effect.callback<string>((resume) => {
           thread.once("message", (message) => resume(Effect.succeed(String(message))))
         })
       ).toBe("acknowledged")
@@ -93,7 +93,7 @@ describe("a folder that two processes want to open", () => {
       expect(show((yield* recovered(fileStorage(directory))).frames)).toEqual(["held"])
     }))
 
-  it.scoped("a copy made while the folder was open can be opened", () =>
+  it.effect("a copy made while the folder was open can be opened", () =>
     Effect.gen(function*() {
       const [directory, copy] = [yield* temporary, yield* temporary]
       yield* life(fileStorage(directory), (journal) =>
@@ -104,7 +104,7 @@ describe("a folder that two processes want to open", () => {
         }))
     }))
 
-  it.scoped("without kernel locks, a replaced journal acknowledges and changes nothing more", () =>
+  it.effect("without kernel locks, a replaced journal acknowledges and changes nothing more", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const displaced = (journal: Journal) =>
@@ -122,7 +122,7 @@ describe("a folder that two processes want to open", () => {
       expect(show((yield* recovered(fileStorage(directory))).frames)).toEqual(["first", "second", "third"])
     }))
 
-  it.scoped("without kernel locks, a journal that is replaced during a write does not acknowledge it", () =>
+  it.effect("without kernel locks, a journal that is replaced during a write does not acknowledge it", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       let atCommit = () => {}

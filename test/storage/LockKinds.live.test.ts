@@ -70,7 +70,7 @@ const all = (outcome: string) => Object.fromEntries(pairs.map(({ name }) => [nam
 
 describe.skipIf(!hasFlock)("processes with any two kinds of lock", () => {
   for (const [where, prefix] of [["the same container", []], ["another container", container]] as const) {
-    it.scopedLive.skipIf(prefix.length > 0 && !hasNamespaces)(
+    it.live.skipIf(prefix.length > 0 && !hasNamespaces)(
       `exclude each other in ${where}, until the holder is killed`,
       () =>
         Effect.gen(function*() {
@@ -82,7 +82,7 @@ describe.skipIf(!hasFlock)("processes with any two kinds of lock", () => {
     )
   }
 
-  it.scopedLive.skipIf(!hasNamespaces)(
+  it.live.skipIf(!hasNamespaces)(
     "take a folder whose lock file has only three lines, after its holder was killed",
     () =>
       Effect.gen(function*() {

@@ -48,7 +48,7 @@ const ways = {
 
 for (const [way, replace] of Object.entries(ways)) {
   for (const [what, before] of [["is still empty", started], ["has data", KeyValue.put("key", "first")]]) {
-    it.scopedLive(`the stop of a store that ${what} leaves another one whole, which ${way}`, () =>
+    it.live(`the stop of a store that ${what} leaves another one whole, which ${way}`, () =>
       quiet(Effect.gen(function*() {
         const root = yield* temporary
         fs.mkdirSync(`${root}/first`)
@@ -64,7 +64,7 @@ for (const [way, replace] of Object.entries(ways)) {
   }
 }
 
-it.scopedLive("an earlier copy of a running store opens after it was moved into its place", () =>
+it.live("an earlier copy of a running store opens after it was moved into its place", () =>
   quiet(Effect.gen(function*() {
     const root = yield* temporary
     yield* withStore(
@@ -80,7 +80,7 @@ it.scopedLive("an earlier copy of a running store opens after it was moved into 
     expect([yield* valueIn(`${root}/first`), yield* valueIn(`${root}/away`)]).toEqual(["copied", "later"])
   })))
 
-it.scopedLive.each(["gone", "another"])(
+it.live.each(["gone", "another"])(
   "a node opens no further journal if its folder is %s",
   (kind) =>
     quiet(Effect.gen(function*() {
@@ -94,7 +94,7 @@ it.scopedLive.each(["gone", "another"])(
     }))
 )
 
-it.scopedLive.each(["gone", "another"])(
+it.live.each(["gone", "another"])(
   "nor does it use one during whose opening its folder becomes %s",
   (kind) =>
     Effect.gen(function*() {
@@ -114,7 +114,7 @@ it.scopedLive.each(["gone", "another"])(
     })
 )
 
-it.scopedLive("a node that restarts after a crash does not go on with an empty journal", () =>
+it.live("a node that restarts after a crash does not go on with an empty journal", () =>
   quiet(Effect.gen(function*() {
     const data = `${yield* temporary}/data`
     const ground = Layer.merge(Storage.layerFile({ directory: data }), Network.layerMemory())
@@ -127,7 +127,7 @@ it.scopedLive("a node that restarts after a crash does not go on with an empty j
     expect(haltOf((yield* node.await).reason)).toContain("another journal than its own")
   })))
 
-it.scopedLive("no state is opened in a folder that has replaced that of the journal", () =>
+it.live("no state is opened in a folder that has replaced that of the journal", () =>
   Effect.gen(function*() {
     const data = `${yield* temporary}/data`
     fs.mkdirSync(data)
@@ -137,7 +137,7 @@ it.scopedLive("no state is opened in a folder that has replaced that of the jour
     yield* Effect.promise(() => expect(mkdir(`${data}/state/1`)).rejects.toThrow("replaced the folder"))
   }))
 
-it.scopedLive("a store with a relative path continues after process.chdir", () =>
+it.live("a store with a relative path continues after process.chdir", () =>
   quiet(Effect.gen(function*() {
     const [root, before] = [yield* temporary, process.cwd()]
     yield* Effect.addFinalizer(() => Effect.sync(() => process.chdir(before)))

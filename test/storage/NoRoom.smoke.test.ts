@@ -13,7 +13,7 @@ const { EDQUOT, EFBIG, EIO } = constants.errno
 const errorWith = (fields: object) => Object.assign(new Error("refused"), fields)
 
 describe.skipIf(process.platform === "win32")("no room", () => {
-  it.scopedLive.each([
+  it.live.each([
     { code: "EDQUOT", errno: -EDQUOT },
     { code: "UNKNOWN", errno: -EDQUOT },
     { code: `Unknown system error -${EDQUOT}`, errno: -EDQUOT },
@@ -59,7 +59,7 @@ describe.skipIf(process.platform === "win32")("no room", () => {
     expect([error, isDiskFull(error)]).toMatchObject([{ code: found }, found !== "EIO"])
   })
 
-  it.scopedLive("a test for room leaves nothing behind", () =>
+  it.live("a test for room leaves nothing behind", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       expect(yield* Effect.promise(() => lackOfRoom(`${directory}/data`))).toBeUndefined()

@@ -5,7 +5,7 @@ import { FilePages } from "../../src/storage/internal/FilePages.js"
 import { nodeFileSystem } from "../../src/storage/internal/FileSystem.js"
 import { temporary } from "./support.js"
 
-it.scopedLive("law: each page of a long pack is read as it was written, before and after a restart", () =>
+it.live("law: each page of a long pack is read as it was written, before and after a restart", () =>
   Effect.flatMap(temporary, (folder) =>
     Effect.promise(async () => {
       const first = await FilePages.open(nodeFileSystem, folder, "a")

@@ -83,7 +83,7 @@ const killAfter = (script: string, directory: string, count: number, millis: num
 const rounds = scaled(2, 3)
 
 describe("pages in files", () => {
-  it.scoped(
+  it.effect(
     "processes killed at random moments leave the last acknowledged image complete",
     () =>
       Effect.gen(function*() {
@@ -115,7 +115,7 @@ describe("pages in files", () => {
       })
   )
 
-  it.scoped("deleted pages free their space, and few files remain", () =>
+  it.effect("deleted pages free their space, and few files remain", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const numbers = Array.from({ length: 100 }, () => 0)
@@ -138,7 +138,7 @@ describe("pages in files", () => {
       yield* use(fileStorage(directory), (pages) => Effect.sync(() => expect(numbersOf(pages, root)).toEqual(numbers)))
     }))
 
-  it.scoped("what a reader or a hold needs is kept, and an unfinished image leaves nothing", () =>
+  it.effect("what a reader or a hold needs is kept, and an unfinished image leaves nothing", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const [first, last] = yield* use(fileStorage(directory), (pages) =>
@@ -167,7 +167,7 @@ describe("pages in files", () => {
         }))
     }))
 
-  it.scoped("a damaged page is lost when it is read, and a damaged index when it is opened", () =>
+  it.effect("a damaged page is lost when it is read, and a damaged index when it is opened", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const root = yield* use(fileStorage(directory), (pages) =>
@@ -196,7 +196,7 @@ describe("pages in files", () => {
       expect(packsIn(directory).length).toBe(1)
     }))
 
-  it.scoped("preloads neighbours by one read, up to a limit, and skips missing pages", () =>
+  it.effect("preloads neighbours by one read, up to a limit, and skips missing pages", () =>
     Effect.gen(function*() {
       const lengths: Array<number> = []
       const files: FileSystem = {
@@ -214,7 +214,7 @@ describe("pages in files", () => {
       expect(lengths).toEqual([2 * 3_004, 3_004, 3_004])
     }))
 
-  it.scoped("a full disk fails the flush with its code, and durable pages can still be read", () =>
+  it.effect("a full disk fails the flush with its code, and durable pages can still be read", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       let isFull = false

@@ -59,7 +59,7 @@ const stride = 944
 const frameAt = (i: number): number => 64 + i * stride
 
 describe("recycled segments", () => {
-  it.scoped("complete old frames after the last new one are not recovered, and prove nothing", () =>
+  it.effect("complete old frames after the last new one are not recovered, and prove nothing", () =>
     Effect.gen(function*() {
       for (const count of [1, 2, 3, 4]) {
         const { files, segment } = yield* recycledLog(count)
@@ -75,7 +75,7 @@ describe("recycled segments", () => {
       }
     }))
 
-  it.scoped("a recycled segment before the newest may end with old bytes, but a lost end is detected", () =>
+  it.effect("a recycled segment before the newest may end with old bytes, but a lost end is detected", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const files = yield* life(fileStorage(directory), (journal) =>
@@ -100,7 +100,7 @@ describe("recycled segments", () => {
       expect(error).toMatchObject({ _tag: "StorageCorrupt", file: `${folder}/${segment}`, offset: frameAt(1) })
     }))
 
-  it.scoped("a flipped byte in a new frame is detected with file and offset, and in the last one by its mark", () =>
+  it.effect("a flipped byte in a new frame is detected with file and offset, and in the last one by its mark", () =>
     Effect.gen(function*() {
       const { files, segment } = yield* recycledLog(2)
       const marked = yield* Effect.gen(function*() {
@@ -108,7 +108,7 @@ describe("recycled segments", () => {
         return yield* life(fileStorage(folder), (journal) =>
           Effect.gen(function*() {
             yield* journal.append(frame(19))
-            yield* Effect.async<void>((resume) => {
+            yield* Effect.callback<void>((resume) => {
               setImmediate(() => setImmediate(() => resume(Effect.void)))
             })
             return filesOf(folder)
@@ -126,7 +126,7 @@ describe("recycled segments", () => {
       }
     }))
 
-  it.scoped("an interrupted write is removed with the old bytes after it, so that numbers can be reused", () =>
+  it.effect("an interrupted write is removed with the old bytes after it, so that numbers can be reused", () =>
     Effect.gen(function*() {
       const { files, segment } = yield* recycledLog(2)
       const bytes = Uint8Array.from(files.get(segment)!)
@@ -201,7 +201,7 @@ const observed = (directory: string, see: (crash: Files, what: string) => void):
 }
 
 describe("a crash between the steps of recycling", () => {
-  it.scoped(
+  it.effect(
     "keeps acknowledged frames, whether the latest file names reached the disk or not",
     () =>
       Effect.gen(function*() {
@@ -231,7 +231,7 @@ describe("a crash between the steps of recycling", () => {
           const where = `${what} after ${acknowledged}`
           const folder = yield* folderOf(files)
           const found = yield* recovered(fileStorage(folder)).pipe(
-            Effect.catchAll((error) => Effect.dieMessage(`${where}: ${error.message}`))
+            Effect.catch((error) => Effect.die(new Error(`${where}: ${error.message}`)))
           )
           expect(found.frames.map(number), where).toEqual(
             range(found.checkpointUpTo + 1, found.checkpointUpTo + found.frames.length)

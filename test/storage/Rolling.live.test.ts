@@ -18,7 +18,7 @@ const sent = 600
  */
 const write = Effect.scoped(Effect.gen(function*() {
   const journal = yield* (yield* Storage.Storage).open(options)
-  yield* Effect.async<void, unknown>((resume) => {
+  yield* Effect.callback<void, unknown>((resume) => {
     let acknowledged = 0
     let at = 0
     const turn = () => {

@@ -40,7 +40,7 @@ const filesOf = (folder: string, pattern: RegExp) =>
 const record = text("x".repeat(1_000))
 
 for (const [kind, damage] of Object.entries(damages)) {
-  it.scopedLive.each([0, 1, 2, 3])(
+  it.live.each([0, 1, 2, 3])(
     `a checkpoint repairs a journal with ${kind}: file %i`,
     (file) =>
       Effect.gen(function*() {
@@ -48,7 +48,7 @@ for (const [kind, damage] of Object.entries(damages)) {
         const storage = fileStorage(folder, { segmentBytes: 4_096 })
         yield* life(storage, (journal) =>
           Effect.gen(function*() {
-            yield* Effect.repeatN(journal.append([record]), 4)
+            yield* Effect.repeat(journal.append([record]), { times: 4 })
             yield* journal.checkpoint(record, 1)
             expect(yield* pass(journal.scrub)).toBe("whole")
             damage(filesOf(folder, /^(HEADER|CHECKPOINT|segment.*log)$/)[file]!)
@@ -56,14 +56,14 @@ for (const [kind, damage] of Object.entries(damages)) {
             yield* journal.append([record])
             expect([5, 6].map(journal.isRepairedBy!)).toEqual([false, true])
             yield* journal.checkpoint(record, 6)
-            yield* Effect.repeatN(journal.append([record]), 9)
+            yield* Effect.repeat(journal.append([record]), { times: 9 })
             expect([yield* pass(journal.scrub), journal.isRepairedBy!(16)]).toEqual(["whole", false])
           }))
         expect((yield* recovered(storage)).frames).toHaveLength(10)
       })
   )
 
-  it.scopedLive(`a pack with ${kind} is reported`, () =>
+  it.live(`a pack with ${kind} is reported`, () =>
     Effect.gen(function*() {
       const folder = yield* temporary
       const pages = yield* (yield* fileStorage(folder).open({ node, cluster })).pages!
@@ -92,16 +92,16 @@ const breakPage = (folder: string, row: number): void => {
   overwrite(`${folder}/data.mdb`, at - at % 4_096 + 24)
 }
 
-it.scopedLive("writes, checkpoints and deletions during a pass are no damage", () =>
+it.live("writes, checkpoints and deletions during a pass are no damage", () =>
   Effect.gen(function*() {
     const journal = yield* fileStorage(yield* temporary, { segmentBytes: 4_096 }).open({ node, cluster })
     const [pages, state] = [yield* journal.pages!, yield* filled(yield* temporary, 2_000)]
     let rounds = 0
-    const writing = yield* Effect.fork(Effect.forever(Effect.gen(function*() {
-      yield* Effect.repeatN(journal.append([record]), 3)
+    const writing = yield* Effect.forkChild(Effect.forever(Effect.gen(function*() {
+      yield* Effect.repeat(journal.append([record]), { times: 3 })
       yield* journal.checkpoint(record, journal.stats().lastSequence - 2)
       const root = pages.write({ children: [], bytes: text(`page ${++rounds}`) })
-      yield* Effect.zipRight(pages.flush, pages.retain([root]))
+      yield* Effect.andThen(pages.flush, pages.retain([root]))
       state.write(() => {
         for (let i = rounds; i < 2_000; i += 50) state.data.delete(`key ${1e4 + i}`)
       })
@@ -114,7 +114,7 @@ it.scopedLive("writes, checkpoints and deletions during a pass are no damage", (
     expect(found).toEqual(["whole", "whole", "whole"])
   }))
 
-it.scopedLive.each([0, 1_000, 1_999])(
+it.live.each([0, 1_000, 1_999])(
   "a damaged structure of LMDB is found without a signal: row %i",
   (row) =>
     Effect.gen(function*() {
@@ -125,7 +125,7 @@ it.scopedLive.each([0, 1_000, 1_999])(
     })
 )
 
-it.scopedLive("a start checks all of a large map after two crashes, and not before", () =>
+it.live("a start checks all of a large map after two crashes, and not before", () =>
   Effect.gen(function*() {
     let folder = yield* temporary
     yield* Effect.scoped(filled(folder, 200))
@@ -141,7 +141,7 @@ it.scopedLive("a start checks all of a large map after two crashes, and not befo
 
 // the command exists only as a bundle with Effect 3
 describe.skipIf("forkChild" in Effect)("synod admin check", () => {
-  it.scopedLive.each([".log", ".pack", ".mdb"])(
+  it.live.each([".log", ".pack", ".mdb"])(
     "needs no Schema to find damage in a %s",
     (ending) =>
       Effect.gen(function*() {

@@ -1,15 +1,15 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as FastCheck from "effect/FastCheck"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
+import * as FastCheck from "fast-check"
 import * as fs from "node:fs"
 import * as NodeId from "../../src/core/NodeId.js"
 import { type FileSystem, fileSystemOf, nodeFileSystem } from "../../src/storage/internal/FileSystem.js"
 import * as MemoryDisk from "../../src/storage/MemoryDisk.js"
 import type { StorageService } from "../../src/storage/Storage.js"
+import * as OldCause from "../old/Cause.js"
 import { scaled } from "../scale.js"
 import { cluster, fileStorage, life, node, recovered, show, temporary, text } from "./support.js"
 
@@ -52,7 +52,7 @@ const commands: FastCheck.Arbitrary<Array<Command>> = FastCheck.array(
 
 for (const [name, make] of storages) {
   describe(`Storage laws over ${name}`, () => {
-    it.scoped("acknowledged frames are recovered completely and in order, and the incarnation increases by one", () =>
+    it.effect("acknowledged frames are recovered completely and in order, and the incarnation increases by one", () =>
       Effect.gen(function*() {
         const storage = yield* make
         yield* life(storage, (journal) =>
@@ -68,7 +68,7 @@ for (const [name, make] of storages) {
         expect((yield* recovered(storage)).incarnation).toBe(3)
       }))
 
-    it.scoped("callbacks are called in order, after the append has returned, and cover a prefix", () =>
+    it.effect("callbacks are called in order, after the append has returned, and cover a prefix", () =>
       Effect.gen(function*() {
         const storage = yield* make
         yield* life(storage, (journal) =>
@@ -87,7 +87,7 @@ for (const [name, make] of storages) {
           }))
       }))
 
-    it.scoped("appended bytes are copied, so the caller may reuse them", () =>
+    it.effect("appended bytes are copied, so the caller may reuse them", () =>
       Effect.gen(function*() {
         const storage = yield* make
         yield* life(storage, (journal) =>
@@ -100,7 +100,7 @@ for (const [name, make] of storages) {
         expect(show((yield* recovered(storage)).frames)).toEqual(["before", ""])
       }))
 
-    it.scoped("a second journal on the same data is refused until the first is closed", () =>
+    it.effect("a second journal on the same data is refused until the first is closed", () =>
       Effect.gen(function*() {
         const storage = yield* make
         yield* life(storage, () =>
@@ -110,7 +110,7 @@ for (const [name, make] of storages) {
         expect((yield* recovered(storage)).incarnation).toBe(2)
       }))
 
-    it.scoped("journals of a node with different names can be open together, and each has its own frames", () =>
+    it.effect("journals of a node with different names can be open together, and each has its own frames", () =>
       Effect.gen(function*() {
         const storage = yield* make
         const names = [undefined, "a", "b/..", "..", "HEADER"]
@@ -129,7 +129,7 @@ for (const [name, make] of storages) {
         )
       }))
 
-    it.scoped("data of another cluster is refused and stays unchanged", () =>
+    it.effect("data of another cluster is refused and stays unchanged", () =>
       Effect.gen(function*() {
         const storage = yield* make
         yield* life(storage, (journal) => journal.append([text("mine")]))
@@ -140,7 +140,7 @@ for (const [name, make] of storages) {
         expect(again.incarnation).toBe(2)
       }))
 
-    it.scoped("an append after closing fails with StorageClosed", () =>
+    it.effect("an append after closing fails with StorageClosed", () =>
       Effect.gen(function*() {
         const storage = yield* make
         const journal = yield* life(storage, Effect.succeed)
@@ -148,14 +148,14 @@ for (const [name, make] of storages) {
         expect((yield* Effect.flip(journal.checkpoint(text(""), 0)))._tag).toBe("StorageClosed")
       }))
 
-    it.scoped("closing flushes the frames that were appended before", () =>
+    it.effect("closing flushes the frames that were appended before", () =>
       Effect.gen(function*() {
         const storage = yield* make
         yield* life(storage, (journal) => Effect.sync(() => journal.unsafeAppend([text("x")], () => undefined)))
         expect(show((yield* recovered(storage)).frames)).toEqual(["x"])
       }))
 
-    it.scoped("a checkpoint waits for its frames and replaces exactly those", () =>
+    it.effect("a checkpoint waits for its frames and replaces exactly those", () =>
       Effect.gen(function*() {
         const storage = yield* make
         yield* life(storage, (journal) =>
@@ -168,7 +168,7 @@ for (const [name, make] of storages) {
             yield* journal.append([text("5")])
             expect(journal.size()).toBeGreaterThan(0)
             const defect = yield* Effect.exit(journal.checkpoint(text("?"), 9))
-            expect(Exit.isFailure(defect) && Option.getOrThrow(Cause.dieOption(defect.cause))).toBeInstanceOf(
+            expect(Exit.isFailure(defect) && Option.getOrThrow(OldCause.dieOption(defect.cause))).toBeInstanceOf(
               RangeError
             )
           }))
@@ -177,7 +177,7 @@ for (const [name, make] of storages) {
         expect(show(again.frames)).toEqual(["5"])
       }))
 
-    it.scoped("a checkpoint in pieces that share a buffer is complete, and appends continue meanwhile", () =>
+    it.effect("a checkpoint in pieces that share a buffer is complete, and appends continue meanwhile", () =>
       Effect.gen(function*() {
         const storage = yield* make
         const buffer = new Uint8Array(100_000)
@@ -204,7 +204,7 @@ for (const [name, make] of storages) {
         expect(show(found.frames)).toEqual(["2", "3", "4", "5", "6", "7"])
       }))
 
-    it.scoped("pieces that throw or are too large change nothing, and the journal still works", () =>
+    it.effect("pieces that throw or are too large change nothing, and the journal still works", () =>
       Effect.gen(function*() {
         const storage = yield* make
         yield* life(storage, (journal) =>
@@ -217,7 +217,7 @@ for (const [name, make] of storages) {
               throw new Error("no more pieces")
             }
             const defect = yield* Effect.exit(journal.checkpoint(failing(), 2))
-            expect(Exit.isFailure(defect) && Option.getOrThrow(Cause.dieOption(defect.cause))).toMatchObject({
+            expect(Exit.isFailure(defect) && Option.getOrThrow(OldCause.dieOption(defect.cause))).toMatchObject({
               message: "no more pieces"
             })
             const endless = function*(): Generator<Uint8Array> {
@@ -284,7 +284,7 @@ for (const [name, make] of storages) {
 }
 
 describe("bounds", () => {
-  it.scoped("frames and checkpoints beyond a limit are rejected with a typed error, and the journal still works", () =>
+  it.effect("frames and checkpoints beyond a limit are rejected with a typed error, and the journal still works", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       for (
@@ -314,7 +314,7 @@ describe("bounds", () => {
 })
 
 describe("checkpoints in files", () => {
-  it.scoped("the event loop runs between two pieces, also if all bytes are given at once", () =>
+  it.effect("the event loop runs between two pieces, also if all bytes are given at once", () =>
     Effect.gen(function*() {
       const lengths: Array<number> = []
       const files: FileSystem = {
@@ -348,7 +348,7 @@ describe("checkpoints in files", () => {
 })
 
 describe("MemoryDisk", () => {
-  it.scoped("a crash loses only unsynced frames, and the journal accepts no more", () =>
+  it.effect("a crash loses only unsynced frames, and the journal accepts no more", () =>
     Effect.gen(function*() {
       const disk = MemoryDisk.make({ sync: "manual" })
       yield* life(disk.storage, (journal) =>
@@ -369,7 +369,7 @@ describe("MemoryDisk", () => {
 })
 
 describe("a folder", () => {
-  it.scoped("of another node is refused, and nothing in it changes", () =>
+  it.effect("of another node is refused, and nothing in it changes", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const storage = fileStorage(directory)
@@ -386,7 +386,7 @@ describe("a folder", () => {
       expect(before.length).toBe(2)
     }))
 
-  it.scoped("starts new segments, and a checkpoint deletes those that it replaced", () =>
+  it.effect("starts new segments, and a checkpoint deletes those that it replaced", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       const storage = fileStorage(directory)

@@ -5,7 +5,7 @@ import * as fs from "node:fs"
 import { segmentName } from "../../src/storage/internal/Recovery.js"
 import { fileStorage, life, recovered, show, temporary, text } from "./support.js"
 
-it.scopedLive.each(["a copy", "an older copy", "nothing"])(
+it.live.each(["a copy", "an older copy", "nothing"])(
   "no acknowledged write vanishes in silence if %s replaces the open segment",
   (kind) =>
     Effect.gen(function*() {
@@ -25,7 +25,7 @@ it.scopedLive.each(["a copy", "an older copy", "nothing"])(
     })
 )
 
-it.scopedLive("a deleted header is written again, so that the journal opens after a kill and after a stop", () =>
+it.live("a deleted header is written again, so that the journal opens after a kill and after a stop", () =>
   Effect.gen(function*() {
     const [folder, killed] = [yield* temporary, yield* temporary]
     yield* life(fileStorage(folder), (journal) =>
@@ -39,7 +39,7 @@ it.scopedLive("a deleted header is written again, so that the journal opens afte
     for (const one of [killed, folder]) expect(show((yield* recovered(fileStorage(one))).frames)).toEqual(["a", "b"])
   }))
 
-it.scopedLive("a journal whose folder is deleted says so", () =>
+it.live("a journal whose folder is deleted says so", () =>
   Effect.gen(function*() {
     const folder = `${yield* temporary}/data`
     yield* life(fileStorage(folder), (journal) =>

@@ -17,7 +17,7 @@ const windows = (): FileSystem => {
   return files
 }
 
-it.scopedLive("a journal makes its folders, refuses a second holder, and opens for it afterwards", () =>
+it.live("a journal makes its folders, refuses a second holder, and opens for it afterwards", () =>
   Effect.gen(function*() {
     const directory = `${yield* temporary}/new/data`
     // with another path, only the lock file shows the holder

@@ -8,7 +8,7 @@ import * as NodeId from "../../src/core/NodeId.js"
 import { makeFile } from "../../src/storage/internal/FileStorage.js"
 import { nodeFileSystem } from "../../src/storage/internal/FileSystem.js"
 import type { FileOptions, Frame, Journal, StorageService } from "../../src/storage/Storage.js"
-import { packages } from "../edition/repository.js"
+import { packages } from "../repository.js"
 
 export const node = NodeId.make("a")
 export const cluster = "test"

@@ -9,7 +9,6 @@ import * as Option from "effect/Option"
 import { algorithmOf } from "../../src/cluster/internal/algorithms.js"
 import { NodeParts } from "../../src/cluster/internal/foundation.js"
 import { SimulatedNode } from "../../src/cluster/internal/simulated.js"
-import { provideMerge } from "../../src/edition/Layers.js"
 import type { Cluster, Node } from "../../src/lab/testing/Nodes.js"
 import { Network } from "../../src/network/Network.js"
 import { Restore } from "../../src/services/consensus/internal/replica/revisionSkip.js"
@@ -17,6 +16,8 @@ import type { ConsensusService, Machine, Replica } from "../../src/services/cons
 import { Consensus } from "../../src/services/consensus/ReplicatedStateMachine.js"
 import type { Pages } from "../../src/storage/Pages.js"
 import { Storage } from "../../src/storage/Storage.js"
+import * as OldLayer from "../old/Layer.js"
+import * as OldLogger from "../old/Logger.js"
 import { nodeLayer } from "./clusterNode.js"
 import { names } from "./configuration.js"
 import { PageUse } from "./judges/PageUse.js"
@@ -132,15 +133,15 @@ export class Deployment {
 
   restart(name: string): Effect.Effect<void> {
     const { node } = this.hostOf(name)
-    return Effect.asVoid(Effect.zipRight(node.stop, node.restart()))
+    return Effect.asVoid(Effect.andThen(node.stop, node.restart()))
   }
 
   readonly at: At<never> = (name, effect) =>
     Effect.suspend(() => {
       const host = this.hosts.get(name)
       if (host?.node === undefined || host.isIdle) return Effect.succeedNone
-      return Effect.catchAllCause(Effect.asSome(host.node.run(effect)), (cause) => {
-        if (Cause.isDie(cause)) this.run.violation("no defect", `at ${name}: ${Cause.pretty(cause)}`)
+      return Effect.catchCause(Effect.asSome(host.node.run(effect)), (cause) => {
+        if (Cause.hasDies(cause)) this.run.violation("no defect", `at ${name}: ${Cause.pretty(cause)}`)
         return Effect.succeedNone
       })
     })
@@ -159,7 +160,7 @@ export class Deployment {
     const guest = this.parts.plans.find(({ guests }) => guests?.names.includes(start.node))?.guests?.layer(start)
     return (guest ?? (this.run.configuration.isOnNode === true ? this.onNode(host) : this.memberOf(host))).pipe(
       Layer.provide(this.surroundingsOf(host)),
-      Layer.provide(Logger.add(this.loggerOf(host)))
+      Layer.provide(Logger.layer([this.loggerOf(host)], { mergeWithExisting: true }))
     )
   }
 
@@ -175,7 +176,7 @@ export class Deployment {
   private onNode({ closed, replicas, start }: Host): Layer.Layer<never, unknown> {
     const { plans } = this.parts
     const register = registering(replicas, closed)
-    const node = Layer.map(
+    const node = OldLayer.map(
       nodeLayer(this.run.configuration, start, plans.find(({ nodeOptions }) => nodeOptions)?.nodeOptions),
       (services) => {
         // durable actors take their consensus from the parts, which the type of the layer hides
@@ -187,7 +188,7 @@ export class Deployment {
       }
     )
     const layers = plans.map((plan) => plan.layerOnNode?.(start) ?? plan.layer(start, node))
-    return provideMerge(Layer.mergeAll(Layer.empty, ...layers), node)
+    return Layer.provideMerge(Layer.mergeAll(Layer.empty, ...layers), node)
   }
 
   private surroundingsOf(host: Host): Layer.Layer<Network | Storage, never, Network | Storage> {
@@ -221,11 +222,11 @@ export class Deployment {
   }
 
   private loggerOf(host: Host): Logger.Logger<unknown, void> {
-    return Logger.make(({ annotations, cause, logLevel, message }) => {
+    return OldLogger.make(({ annotations, cause, logLevel, message }) => {
       const text = [message, ...Cause.prettyErrors(cause).map((error) => `${error.name}: ${error.message}`)].join(": ")
       const actor = Option.getOrElse(HashMap.get(annotations, "actor"), () => "")
       const hasCrashed = actor === ""
-        ? Cause.isDie(cause)
+        ? Cause.hasDies(cause)
         : host.replicas.length > 0 && /protocol|node/.test(`${actor}`)
       this.run.tell(`${host.start.node} logs ${logLevel.label}: ${text} ${actor}`)
       if (hasCrashed || (logLevel._tag === "Error" && HashMap.has(annotations, "machine"))) {

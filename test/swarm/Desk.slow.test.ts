@@ -12,10 +12,10 @@ it("a desk that is stopped while it hires a worker does not crash", async () => 
   const witness = new Witness({ count: () => {}, violation: () => {} })
   const program = Effect.gen(function*() {
     const ref = yield* ActorSystem.spawn(desk(witness), { supervision: Supervision.stop })
-    const end = yield* Effect.fork(ActorSystem.await(ref))
+    const end = yield* Effect.forkChild(ActorSystem.await(ref))
     yield* Effect.sleep(1)
-    for (let i = 0; i < 5; i++) yield* Effect.fork(Effect.ignore(ActorRef.ask(ref, new Hire())))
-    yield* Effect.repeatN(Effect.yieldNow(), 3)
+    for (let i = 0; i < 5; i++) yield* Effect.forkChild(Effect.ignore(ActorRef.ask(ref, new Hire())))
+    yield* Effect.repeat(Effect.yieldNow, { times: 3 })
     yield* ActorSystem.stop(ref)
     return (yield* Effect.flatten(end.await)).reason._tag
   }).pipe(Effect.provide(ActorSystem.layerLocal()))

@@ -35,7 +35,7 @@ const violationOn = async (below: Layer.Layer<never, never, Storage>) => {
 const seed = 10
 
 it("reports a fiber that outlives its node", async () => {
-  expect(await violationOn(Layer.effectDiscard(Effect.forkDaemon(Effect.never)))).toMatch(/^no leak: . has left behind/)
+  expect(await violationOn(Layer.effectDiscard(Effect.forkDetach(Effect.never)))).toMatch(/^no leak: . has left behind/)
 })
 
 it("reports a timer that outlives its node", async () => {

@@ -1,5 +1,6 @@
 /** What happens in one run: the features that took effect, the rare events, the violations and the story. */
 import * as Effect from "effect/Effect"
+import * as OldEffect from "../old/Effect.js"
 import type { Draws } from "./Draws.js"
 
 export interface Violation {
@@ -72,7 +73,7 @@ export class Observations {
         Effect.sleep(boundMillis),
         () => this.violation(typeof property === "string" ? property : property(), `${last}`)
       )
-      return this.violations.length > 0 ? Effect.void : Effect.raceFirst(Effect.disconnect(attempts), late)
+      return this.violations.length > 0 ? Effect.void : Effect.raceFirst(OldEffect.disconnect(attempts), late)
     })
   }
 }

@@ -22,7 +22,7 @@ const doubling: Foundation = {
             replicate: (machine) =>
               Effect.map(consensus.replicate(machine), (replica) => ({
                 ...replica,
-                propose: (command) => Effect.zipLeft(replica.propose(command), replica.propose(command))
+                propose: (command) => Effect.tap(replica.propose(command), replica.propose(command))
               }))
           }))
         ).pipe(Layer.provide(ground.layer(start)))

@@ -3,6 +3,7 @@
  * leak that no fault explains. It also strikes at delicate moments, which a random time would rarely hit.
  */
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import { machineOf } from "../../src/lab/testing/internal/nodes/cluster.js"
@@ -49,7 +50,7 @@ export class Watchdog implements Listener {
   /** A later ambush would miss its moment. */
   private isAmbushing = false
   private readonly strikes = Effect.runSync(Queue.dropping<Effect.Effect<void>>(1))
-  private readonly healed = Effect.unsafeMakeLatch()
+  private readonly healed = Latch.makeUnsafe()
   private readonly targets: ReadonlyArray<Moment>
   /** How often each moment has come. An ambush prefers the rare ones. */
   private readonly seen = new Map<Moment, number>()
@@ -125,11 +126,11 @@ export class Watchdog implements Listener {
     this.seen.set(moment, times)
     if (!this.targets.includes(moment) || run.isHealed() || !run.draws.chance(1 / (1 + times))) return
     if (!this.isAmbushing) {
-      Queue.unsafeOffer(this.ambushes, peer !== undefined && run.draws.chance(0.5) ? deployment.hostOf(peer) : host)
+      Queue.offerUnsafe(this.ambushes, peer !== undefined && run.draws.chance(0.5) ? deployment.hostOf(peer) : host)
     }
   }
 
-  readonly start: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
+  readonly start: Effect.Effect<void, never, Scope.Scope> = Effect.gen({ self: this }, function*() {
     const look = Effect.suspend(() =>
       Effect.forEach(this.deployment.active, (host) => this.look(host), { discard: true })
     )
@@ -146,9 +147,9 @@ export class Watchdog implements Listener {
 
   strike(name: string, fault: "pause" | "isolation", millis: number): void {
     const { deployment: { cluster, hosts }, run } = this
-    Queue.unsafeOffer(
+    Queue.offerUnsafe(
       this.strikes,
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const node = hosts.get(name)?.node
         if (node === undefined || run.isHealed() || (yield* node.status) !== "running") return
         const others = [...hosts.values()].flatMap((host) => host.node === node ? [] : host.node ?? [])
@@ -164,7 +165,7 @@ export class Watchdog implements Listener {
 
   private ambush(host: Host): Effect.Effect<void> {
     const { configuration: { tempo }, draws } = this.run
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* Effect.sleep(draws.pick([0, draws.size(1, tempo / 3)]))
       if (this.run.isHealed() || host.isIdle || (yield* host.node.status) !== "running") return
       this.run.count("ambush")
@@ -180,7 +181,7 @@ export class Watchdog implements Listener {
   private look(host: Host): Effect.Effect<void> {
     const { deployment, run } = this
     const { node } = host.start
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const status = yield* host.node?.status ?? Effect.void
       let hasEnded = status === "failed"
       for (const { replica } of status === "running" ? [...host.replicas] : []) {

@@ -3,13 +3,14 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { fingerprint } from "../../src/core/Canonical.js"
 import { encodeSync } from "../../src/network/Codec.js"
+import * as OldEffect from "../old/Effect.js"
 import type { Deployment, Replicated } from "./Deployment.js"
 
 type Obstacle = Effect.Effect<string | undefined>
 
 /** Returns the first obstacle, and runs no later check. */
 export const firstOf = <A>(all: ReadonlyArray<A>, check: (one: A) => Obstacle): Obstacle =>
-  Effect.reduce(
+  OldEffect.reduce(
     all,
     undefined as string | undefined,
     (found, one) => found === undefined ? check(one) : Effect.succeed(found)
@@ -40,7 +41,7 @@ export const health = (deployment: Deployment, node: string): Obstacle =>
       yield* replica.read(() => {})
       if (catchUp !== undefined) return `reports a transfer: ${JSON.stringify(catchUp)}`
       return problem ?? (members.some((one) => one.node === node && one.role === "voter") ? undefined : "does not vote")
-    }).pipe(Effect.catchAll(({ message }) => Effect.map(replica.status, ({ problem }) => problem ?? message))))
+    }).pipe(Effect.catch(({ message }) => Effect.map(replica.status, ({ problem }) => problem ?? message))))
 
 export const healthOfAll = (deployment: Deployment): Obstacle =>
   Effect.suspend(() => firstOf(deployment.members, (node) => health(deployment, node)))
@@ -76,6 +77,6 @@ export const equality = (deployment: Deployment): Obstacle =>
             const other = seen.get(machine.name) ?? found
             seen.set(machine.name, found)
             return found === other ? undefined : `has ${found}, and another member ${other}`
-          }).pipe(Effect.catchAll(({ message }) => Effect.succeed(message))))
+          }).pipe(Effect.catch(({ message }) => Effect.succeed(message))))
     )
   })

@@ -300,7 +300,7 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       )
       const operating = yield* Effect.forkScoped(operator.work)
       yield* Effect.scoped(
-        Effect.zipRight(Effect.forkScoped(ground.faults ?? Effect.void), disturb(run, deployment, addsMachine))
+        Effect.andThen(Effect.forkScoped(ground.faults ?? Effect.void), disturb(run, deployment, addsMachine))
       )
       isHealed = true
       yield* watchdog.heal

@@ -1,10 +1,10 @@
 /** The inferred types of messages, handlers and refs of actors. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Ref from "effect/Ref"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -17,6 +17,7 @@ import * as Router from "synod/actor/Router"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
 import { describe, expect, test } from "tstyche"
+import * as OldSchema from "../old/Schema.js"
 
 class Deposit extends Actor.Message("Deposit", { amount: Schema.Int }) {}
 class Close extends Actor.Message("Close") {}
@@ -27,14 +28,14 @@ class Withdraw extends Actor.Request("Withdraw", {
   failure: Schema.String
 }) {}
 class Tagged extends Schema.TaggedClass<Tagged>()("Tagged", { n: Schema.Int }) {}
-class Asked extends Schema.TaggedRequest<Asked>()("Asked", {
+class Asked extends OldSchema.TaggedRequest<Asked>()("Asked", {
   payload: { n: Schema.Int },
   success: Schema.NumberFromString,
   failure: Schema.Date
 }) {}
 
-class Bank extends Context.Tag("Bank")<Bank, { readonly log: (text: string) => Effect.Effect<void> }>() {}
-class Mint extends Context.Tag("Mint")<Mint, { readonly start: Effect.Effect<number, "no mint"> }>() {}
+class Bank extends Context.Service<Bank, { readonly log: (text: string) => Effect.Effect<void> }>()("Bank") {}
+class Mint extends Context.Service<Mint, { readonly start: Effect.Effect<number, "no mint"> }>()("Mint") {}
 
 type Asking = ActorTerminated | AskTimeout | MailboxFull
 
@@ -106,7 +107,7 @@ describe("handlers", () => {
     const Account = account.on({ Deposit: Deposit_, Balance: Balance_, Withdraw: Withdraw_ })
     const schema = ActorRef.schema(Account)
     type Ref = ActorRef.ActorRef<Deposit | Balance | Withdraw>
-    expect(schema).type.toBe<Schema.Schema<Ref, string, ActorSystem.ActorSystem>>()
+    expect(schema).type.toBe<Schema.Codec<Ref, string, ActorSystem.ActorSystem, ActorSystem.ActorSystem>>()
     class Open extends Actor.Request("Open", { payload: { by: schema }, success: schema }) {}
     expect<Open["by"]>().type.toBe<Ref>()
     expect<Actor.Success<Open>>().type.toBe<Ref>()
@@ -208,7 +209,7 @@ describe("a state", () => {
   test("is not an Effect: an Option, Either or Exit would be run, not stored", () => {
     expect(Actor.make).type.toBeCallableWith("x", make(() => ({ found: Option.some(1) })))
     expect(Actor.make).type.not.toBeCallableWith("x", make(() => Option.some(1)))
-    expect(Actor.make).type.not.toBeCallableWith("x", make(() => Either.right(1)))
+    expect(Actor.make).type.not.toBeCallableWith("x", make(() => Result.succeed(1)))
     expect(Actor.make).type.not.toBeCallableWith("x", make(() => Exit.succeed(1)))
   })
   test("also where it is one of several, or what an Effect makes", () => {
@@ -265,21 +266,21 @@ describe("Receptionist and Router", () => {
     expect(key).type.toBe<Receptionist.Key<Deposit | Balance>>()
     expect(Receptionist.register).type.toBeCallableWith(key, {} as ActorRef.ActorRef<Deposit | Balance | Close>)
     expect(Receptionist.register).type.not.toBeCallableWith(key, {} as ActorRef.ActorRef<Deposit>)
-    expect<Effect.Effect.Success<ReturnType<typeof Receptionist.find<Deposit>>>>().type.toBe<
+    expect<Effect.Success<ReturnType<typeof Receptionist.find<Deposit>>>>().type.toBe<
       ReadonlyArray<ActorRef.ActorRef<Deposit>>
     >()
   })
 
   test("a pool takes what its routees take, and fails and needs as they do", () => {
     const pool = Router.pool(bank, { size: 2, strategy: { hash: (message) => message._tag } })
-    expect<Effect.Effect.Success<typeof pool>>().type.toBe<ActorRef.ActorRef<Deposit | Balance>>()
-    expect<Effect.Effect.Error<typeof pool>>().type.toBe<SpawnError | "no mint">()
-    expect<Effect.Effect.Context<typeof pool>>().type.toBe<Mint | ActorSystem.ActorSystem>()
+    expect<Effect.Success<typeof pool>>().type.toBe<ActorRef.ActorRef<Deposit | Balance>>()
+    expect<Effect.Error<typeof pool>>().type.toBe<SpawnError | "no mint">()
+    expect<Effect.Services<typeof pool>>().type.toBe<Mint | ActorSystem.ActorSystem>()
   })
 
   test("a broadcast takes no requests", () => {
     const all = Router.group(key, { strategy: "broadcast" })
-    expect<Effect.Effect.Success<typeof all>>().type.toBe<ActorRef.ActorRef<Deposit>>()
+    expect<Effect.Success<typeof all>>().type.toBe<ActorRef.ActorRef<Deposit>>()
   })
 })
 
@@ -292,13 +293,13 @@ describe("Supervision.group", () => {
       strategy: "one-for-all",
       children: [{ id: "one", behavior: one }, { id: "two", behavior: two }]
     }))
-    type Started = Effect.Effect.Success<typeof started>
+    type Started = Effect.Success<typeof started>
     expect<Started["children"]["one"]>().type.toBe<ActorRef.ActorRef<Deposit>>()
     expect<Started["children"]["two"]>().type.toBe<ActorRef.ActorRef<Balance>>()
     expect<keyof Started["children"]>().type.toBe<"one" | "two">()
-    expect<Effect.Effect.Error<typeof started>>().type.toBe<SpawnError | "no mint">()
-    expect<Effect.Effect.Context<typeof started>>().type.toBe<Mint | ActorSystem.ActorSystem>()
-    expect<Scope.Scope>().type.not.toBeAssignableTo<Effect.Effect.Context<typeof started>>()
+    expect<Effect.Error<typeof started>>().type.toBe<SpawnError | "no mint">()
+    expect<Effect.Services<typeof started>>().type.toBe<Mint | ActorSystem.ActorSystem>()
+    expect<Scope.Scope>().type.not.toBeAssignableTo<Effect.Services<typeof started>>()
   })
 })
 

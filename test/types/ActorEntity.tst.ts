@@ -1,11 +1,11 @@
 /** The types that an entity of an actor requires. */
-import * as Entity from "@effect/cluster/Entity"
-import type { Sharding } from "@effect/cluster/Sharding"
-import * as Rpc from "@effect/rpc/Rpc"
-import * as RpcSchema from "@effect/rpc/RpcSchema"
+import * as Entity from "effect/cluster/Entity"
+import type { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcSchema from "effect/rpc/RpcSchema"
 import * as Schema from "effect/Schema"
 import * as Actor from "synod/actor/Actor"
 import type { ActorSystem } from "synod/actor/ActorSystem"
@@ -18,11 +18,11 @@ class Add extends Actor.Request("Add", {
   failure: Schema.Literal("full")
 }) {}
 class Clear extends Actor.Message("Clear") {}
-class Bank extends Context.Tag("Bank")<Bank, { readonly start: Effect.Effect<number> }>() {}
+class Bank extends Context.Service<Bank, { readonly start: Effect.Effect<number> }>()("Bank") {}
 
 const counter = Actor.make("counter", {
   messages: [Add, Clear],
-  initial: () => Effect.zipRight(Entity.CurrentAddress, Effect.flatMap(Bank, ({ start }) => start))
+  initial: () => Effect.andThen(Entity.CurrentAddress, Effect.flatMap(Bank, ({ start }) => start))
 }).on({ Add: (total, { by }) => Actor.reply(total + by, total + by), Clear: () => 0 })
 
 const payload = { by: Schema.Int }
@@ -31,7 +31,7 @@ const entity = <Rpcs extends ReadonlyArray<Rpc.Any>>(...rpcs: Rpcs) => Entity.ma
 describe("ActorEntity.layer", () => {
   test("needs what the actor needs, except the address of the entity", () => {
     const both = entity(
-      Rpc.make("Add", { payload, success: Schema.Int, error: Schema.Literal("full", "closed") }),
+      Rpc.make("Add", { payload, success: Schema.Int, error: Schema.Literals(["full", "closed"]) }),
       Rpc.make("Clear")
     )
     expect(ActorEntity.layer(both, counter)).type.toBe<Layer.Layer<never, never, Sharding | ActorSystem | Bank>>()

@@ -1,7 +1,7 @@
 /** The inferred types of a gateway's rules. */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import { Actor, DurableActor } from "synod/declare"
@@ -11,7 +11,7 @@ import { expect, test } from "tstyche"
 class Post extends Actor.Message("Post", { text: Schema.String }) {}
 class Clear extends Actor.Message("Clear") {}
 class Count extends Actor.Request("Count", { success: Schema.Int }) {}
-class Users extends Context.Tag("Users")<Users, { id: string; role: number }>() {}
+class Users extends Context.Service<Users, { id: string; role: number }>()("Users") {}
 
 const declaration = { messages: [Post, Clear, Count], state: Schema.Int, initial: () => 0 }
 const Rooms = DurableActor.expose(DurableActor.make("Room", declaration), { messages: [Post], views: [Count] })
@@ -27,7 +27,7 @@ test("authorize knows the user and the messages, and the app needs the services 
       return true
     }
   })
-  expect<Effect.Effect.Context<Effect.Effect.Success<typeof gateway>>>().type.toBe<HttpServerRequest | Scope | Users>()
+  expect<Effect.Services<Effect.Success<typeof gateway>>>().type.toBe<HttpServerRequest | Scope | Users>()
 })
 
 test("both rules are required, and may return plain values", () => {

@@ -15,8 +15,8 @@ import { expect, test } from "tstyche"
 class Add extends Actor.Request("Add", { payload: { by: Schema.Int }, success: Schema.Int, failure: Schema.String }) {}
 class Hidden extends Actor.Message("Hidden") {}
 class Mail extends Actor.Message("Mail", { text: Schema.String }) {}
-class Mailer extends Context.Tag("Mailer")<Mailer, (text: string) => void>() {}
-class Rates extends Context.Tag("Rates")<Rates, number>() {}
+class Mailer extends Context.Service<Mailer, (text: string) => void>()("Mailer") {}
+class Rates extends Context.Service<Rates, number>()("Rates") {}
 
 const options = { messages: [Add], private: [Hidden], state: Schema.Int, initial: () => 0 } as const
 const Plain = DurableActor.make("Plain", options).on({ Add: (n) => Actor.reply(n, n), Hidden: (n) => n })
@@ -28,12 +28,12 @@ const Needy = DurableActor.make("Needy", { ...options, jobs: [Mail] }).on(
   { Mail: ({ text }) => Effect.map(Mailer, (mail) => mail(text)) }
 )
 
-declare const ref: Effect.Effect.Success<ReturnType<typeof DurableActor.ref<Add, number, never>>>
+declare const ref: Effect.Success<ReturnType<typeof DurableActor.ref<Add, number, never>>>
 
 test("a layer requires what the handlers and the jobs require", () => {
   const [plain, both] = [DurableActors.layer([Plain]), DurableActors.layer([Plain, Needy])]
-  expect<Layer.Layer.Context<typeof plain>>().type.toBe<ActorStore>()
-  expect<Layer.Layer.Context<typeof both>>().type.toBe<ActorStore | Mailer | Rates>()
+  expect<Layer.Services<typeof plain>>().type.toBe<ActorStore>()
+  expect<Layer.Services<typeof both>>().type.toBe<ActorStore | Mailer | Rates>()
 })
 
 test("a job may return a Stream of the actor's messages, whose services the layer requires", () => {
@@ -41,7 +41,7 @@ test("a job may return a Stream of the actor's messages, whose services the laye
   const handlers = { Add: (n: number) => Actor.reply(n, n), Hidden: (n: number) => n }
   const Streams = type.on(handlers, { Mail: () => Stream.fromEffect(Effect.as(Mailer, new Hidden())) })
   const layer = DurableActors.layer([Streams])
-  expect<Layer.Layer.Context<typeof layer>>().type.toBe<ActorStore | Mailer>()
+  expect<Layer.Services<typeof layer>>().type.toBe<ActorStore | Mailer>()
   expect(type.on).type.not.toBeCallableWith(handlers, { Mail: () => Stream.make("text") })
 })
 
@@ -151,7 +151,7 @@ test("a type with collections and indexes can be written with public names", () 
 test("a collection has the keys and the values of its Schemas", () => {
   const collections = {
     seats: DurableActor.map(Schema.NumberFromString, Seat),
-    sales: DurableActor.map(Schema.Tuple(Schema.String, Schema.DateTimeUtc), Schema.Int),
+    sales: DurableActor.map(Schema.Tuple([Schema.String, Schema.DateTimeUtc]), Schema.Int),
     codes: DurableActor.map(Schema.String.pipe(Schema.brand("Code")), Schema.Date)
   }
   DurableActor.make("Show", { ...show, collections }).on((self) => {
@@ -248,8 +248,8 @@ test("a migration fills new collections from the old state, and converts the row
 
 test("an initial state keeps its literals and tuples without as const", () => {
   const state = Schema.Struct({
-    status: Schema.Literal("new", "paid"),
-    range: Schema.Tuple(Schema.Int, Schema.Int),
+    status: Schema.Literals(["new", "paid"]),
+    range: Schema.Tuple([Schema.Int, Schema.Int]),
     lines: Schema.mutable(Schema.Array(Schema.String))
   })
   DurableActor.make("Order", { messages: [Add], state, initial: () => ({ status: "new", range: [0, 1], lines: [] }) })
@@ -272,7 +272,7 @@ test("a transaction has the answers of its parts in their order, and the failure
       >
     >()
   const all = DurableActor.transaction(["a", "b"].map((id) => DurableActor.part(Plain, id, add)))
-  expect<Effect.Effect.Success<typeof all>>().type.toBe<Array<number>>()
+  expect<Effect.Success<typeof all>>().type.toBe<Array<number>>()
   expect(DurableActor.part).type.not.toBeCallableWith(Plain, "a", mail)
   expect(DurableActor.part).type.not.toBeCallableWith(Plain, "a", new Hidden())
 })

@@ -9,10 +9,10 @@ import { expect, test } from "tstyche"
 class Close extends Actor.Message("Close") {}
 class Pay extends Actor.Request("Pay", { payload: { by: Schema.Int }, success: Schema.Int, failure: Schema.String }) {}
 class Mail extends Actor.Message("Mail", { text: Schema.String }) {}
-class Rates extends Context.Tag("Rates")<Rates, number>() {}
-class Mailer extends Context.Tag("Mailer")<Mailer, (text: string) => void>() {}
+class Rates extends Context.Service<Rates, number>()("Rates") {}
+class Mailer extends Context.Service<Mailer, (text: string) => void>()("Mailer") {}
 
-const State = Schema.Struct({ status: Schema.Literal("open", "closed"), sum: Schema.Int })
+const State = Schema.Struct({ status: Schema.Literals(["open", "closed"]), sum: Schema.Int })
 type State = typeof State.Type
 const initial = (): State => ({ status: "open", sum: 0 })
 const Plain = Actor.make("Plain", { messages: [Close, Pay], initial })

@@ -1,7 +1,7 @@
 /** The Schemas of a request, and the services of a cron task. */
-import { HttpApiEndpoint } from "@effect/platform"
-import { Rpc } from "@effect/rpc"
 import { Context, Effect, type Layer, Schema } from "effect"
+import { HttpApiEndpoint } from "effect/http-api"
+import { Rpc } from "effect/rpc"
 import { Actor, ActorNode, DurableActor, DurableActors } from "synod"
 import { expect, test } from "tstyche"
 
@@ -29,21 +29,21 @@ test("a program may still give the type arguments of a request, or be generic in
     success: Schema.NumberFromString,
     failure: Schema.String
   }) {}
-  const requestOf = <A, I>(success: Schema.Schema<A, I>): Actor.MessageClass<"Any", {}, Actor.Asked<A, never>> =>
+  const requestOf = <A, I>(success: Schema.Codec<A, I>): Actor.MessageClass<"Any", {}, Actor.Asked<A, never>> =>
     Actor.Request("Any", { success })
   expect<[Actor.Success<Get>, Actor.Failure<Get>]>().type.toBe<[number, string]>()
   expect(requestOf).type.toBeCallableWith(Schema.Int)
 })
 
 test("the layer needs the services of a cron task, except for those of the runtime", () => {
-  class Mail extends Context.Tag("Mail")<Mail, {}>() {}
-  class Bank extends Context.Tag("Bank")<Bank, {}>() {}
+  class Mail extends Context.Service<Mail, {}>()("Mail") {}
+  class Bank extends Context.Service<Bank, {}>()("Bank") {}
   const plain = ActorNode.layer([DurableActor.cron("a", "0 3 * * *", Effect.fail("no"))])
   const needy = ActorNode.layer([
     DurableActor.cron("a", "0 3 * * *", Effect.all([Mail, Effect.scope, DurableActors.ready])),
     DurableActor.cron("b", "0 3 * * *", (time) => Effect.as(Bank, time.toISOString()))
   ])
-  expect<Layer.Layer.Context<typeof plain>>().type.toBe<never>()
-  expect<Layer.Layer.Context<typeof needy>>().type.toBe<Mail | Bank>()
+  expect<Layer.Services<typeof plain>>().type.toBe<never>()
+  expect<Layer.Services<typeof needy>>().type.toBe<Mail | Bank>()
   expect(DurableActor.cron).type.not.toBeCallableWith("a", "0 3 * * *", async () => {})
 })

@@ -6,7 +6,7 @@ const calls = { command: Schema.Int, result: Schema.Void }
 const from = machine("visits", { ...calls, state: Schema.Int, initial: 0, apply: (sum, by) => [sum + by, undefined] })
 const next = {
   ...calls,
-  state: Schema.BigInt,
+  state: Schema.BigIntFromString,
   initial: 0n,
   version: 2,
   apply: (sum: bigint) => [sum, undefined] as const

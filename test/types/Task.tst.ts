@@ -2,7 +2,7 @@ import { Context, Effect, Schema } from "effect"
 import { type DurableActor, Task } from "synod"
 import { expect, test } from "tstyche"
 
-class Mailer extends Context.Tag("Mailer")<Mailer, (to: string) => Effect.Effect<void>>() {}
+class Mailer extends Context.Service<Mailer, (to: string) => Effect.Effect<void>>()("Mailer") {}
 
 const SendMail = Task.make("SendMail", { payload: { to: Schema.String } })
 

@@ -12,6 +12,7 @@ import { dispatch, query, type Ref, spawn, start } from "nact"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as Mailbox from "synod/actor/Mailbox"
+import * as OldSchema from "../../../test/old/Schema.js"
 import type { Started } from "../../harness/Suite.js"
 import { fold } from "./state.js"
 import { system } from "./toolkits/synod.js"
@@ -61,14 +62,14 @@ export const queueDeferred = async (): Promise<Started> => {
   return inFiber((n) =>
     Effect.flatMap(
       Deferred.make<number>(),
-      (answer) => Effect.zipRight(Queue.offer(queue, { n, answer }), Deferred.await(answer))
+      (answer) => Effect.andThen(Queue.offer(queue, { n, answer }), Deferred.await(answer))
     )
   )
 }
 
 export const machine = async (): Promise<Started> => {
   // declared here, because Effect 4 also loads this module and has no TaggedRequest
-  class MachineAdd extends Schema.TaggedRequest<MachineAdd>()("Add", {
+  class MachineAdd extends OldSchema.TaggedRequest<MachineAdd>()("Add", {
     payload: { n: Schema.Int },
     success: Schema.Int,
     failure: Schema.Never

@@ -72,10 +72,10 @@ export const synod = (hasFiber: boolean) => async (): Promise<Started> => {
 export const fiber = async (): Promise<Started> =>
   waves((from, to) =>
     Effect.gen(function*() {
-      const fibers: Array<Fiber.RuntimeFiber<void>> = []
+      const fibers: Array<Fiber.Fiber<void>> = []
       for (let i = from; i < to; i++) {
         const queue = yield* Queue.unbounded<number>()
-        fibers.push(yield* Effect.forkDaemon(Effect.map(Queue.take(queue), add)))
+        fibers.push(yield* Effect.forkDetach(Effect.map(Queue.take(queue), add)))
         queue.unsafeOffer(i)
       }
       for (const one of fibers) yield* Fiber.join(one)
@@ -187,7 +187,7 @@ const turns = (): Promise<void> => new Promise((resolve) => setImmediate(() => s
 export const weighQueue = async (): Promise<Started> =>
   weigh(async (n) => {
     const queues: Array<Queue.Queue<number>> = []
-    const fibers: Array<Fiber.RuntimeFiber<void>> = []
+    const fibers: Array<Fiber.Fiber<void>> = []
     for (let i = 0; i < n; i++) {
       const queue = Effect.runSync(Queue.unbounded<number>())
       queues.push(queue)
@@ -206,7 +206,7 @@ export const weighMailbox = async (): Promise<Started> => {
   const { make } = await import("effect/Mailbox") // Effect 4 also loads this module, and has no Mailbox
   return weigh(async (n) => {
     const mailboxes: Array<EffectMailbox.Mailbox<number>> = []
-    const fibers: Array<Fiber.RuntimeFiber<void>> = []
+    const fibers: Array<Fiber.Fiber<void>> = []
     for (let i = 0; i < n; i++) {
       const mailbox = Effect.runSync(make<number>())
       mailboxes.push(mailbox)

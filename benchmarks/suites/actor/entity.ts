@@ -1,13 +1,12 @@
 /**
  * Asks of an Entity of @effect/cluster, whose runner and storage are in this process.
  */
-import * as Entity from "@effect/cluster/Entity"
-import * as TestRunner from "@effect/cluster/TestRunner"
-import * as Rpc from "@effect/rpc/Rpc"
+import * as Entity from "effect/cluster/Entity"
+import * as TestRunner from "effect/cluster/TestRunner"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import type { Started } from "../../harness/Suite.js"
@@ -24,7 +23,7 @@ const AdderLive = Adder.toLayer(Effect.sync(() => {
         return state
       })
   }
-})).pipe(Layer.provideMerge(TestRunner.layer), Layer.provide(Logger.minimumLogLevel(LogLevel.None)))
+})).pipe(Layer.provideMerge(TestRunner.layer), Layer.provide(Layer.succeed(References.MinimumLogLevel, "None")))
 
 export const entity = async (): Promise<Started> => {
   const context = await Effect.runPromise(Layer.buildWithScope(AdderLive, Effect.runSync(Scope.make())))

@@ -23,8 +23,8 @@ let version: string | undefined
 
 /** The arguments of a node that starts a second one. Only that one listens. */
 const distribution = (): ReadonlyArray<string> => {
-  const cookie = Effect.runSync(Random.nextIntBetween(0, 2 ** 52))
-  const port = Effect.runSync(Random.nextIntBetween(10_000, 32_000))
+  const cookie = Effect.runSync(Random.nextIntBetween(0, 2 ** 52, { halfOpen: true }))
+  const port = Effect.runSync(Random.nextIntBetween(10_000, 32_000, { halfOpen: true }))
   return `-name client@127.0.0.1 -setcookie c${cookie} -dist_listen false -start_epmd false -erl_epmd_port ${port}`
     .split(" ")
 }

@@ -25,7 +25,7 @@ const round = (results: ReadonlyArray<number>): Round => ({
 })
 
 export const actors = async (size: number): Promise<Started> => {
-  const runtime = ManagedRuntime.make(Layer.merge(ActorSystem.layerLocal(), Layer.scoped(Scope.Scope, Effect.scope)))
+  const runtime = ManagedRuntime.make(Layer.merge(ActorSystem.layerLocal(), Layer.effect(Scope.Scope, Effect.scope)))
   const pool = await runtime.runPromise(Router.pool(Computer, { size, strategy: "round-robin" }))
   const ask = (n: number) => ActorRef.ask(pool, new Compute({ n }), { timeout: "1 minute" })
   return {

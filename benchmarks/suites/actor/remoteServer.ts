@@ -8,7 +8,7 @@ import { nodeLayer, Server, servers } from "./remoteNode.js"
 process.once("disconnect", () => process.exit(0))
 
 await Effect.flatMap(ActorSystem.spawn(Server), (ref) => Receptionist.register(servers, ref)).pipe(
-  Effect.zipRight(Effect.never),
+  Effect.andThen(Effect.never),
   Effect.scoped,
   Effect.provide(nodeLayer("server", process.argv.slice(2).map(Number))),
   Effect.runPromise

@@ -1,8 +1,8 @@
 /** The package's own storage on one PostgreSQL server, which writes each transaction to disk. */
-import * as ShardingConfig from "@effect/cluster/ShardingConfig"
-import * as Snowflake from "@effect/cluster/Snowflake"
-import * as SqlMessageStorage from "@effect/cluster/SqlMessageStorage"
 import * as PgClient from "@effect/sql-pg/PgClient"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
+import * as Snowflake from "effect/cluster/Snowflake"
+import * as SqlMessageStorage from "effect/cluster/SqlMessageStorage"
 import * as Layer from "effect/Layer"
 import type { Started } from "../../harness/Suite.js"
 import * as Postgres from "../commit/postgres.js"

@@ -1,7 +1,7 @@
 /**
  * Three members in this process, each with its files and its sockets. The sender and the runner are at the first one.
  */
-import * as Snowflake from "@effect/cluster/Snowflake"
+import * as Snowflake from "effect/cluster/Snowflake"
 import * as Layer from "effect/Layer"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
@@ -31,7 +31,10 @@ export const start = async (inFlight: number): Promise<Started> => {
       ])
     )
   }
-  const others = Layer.mergeAll(Layer.discard(member("b")), Layer.discard(member("c")))
+  const others = Layer.mergeAll(
+    Layer.flatMap(member("b"), () => Layer.empty),
+    Layer.flatMap(member("c"), () => Layer.empty)
+  )
   return measured(
     Layer.mergeAll(member("a"), others, Snowflake.layerGenerator),
     inFlight,

@@ -1,22 +1,23 @@
 /** Requests of an Effect cluster as their senders and their runner store them, over any `MessageStorage`. */
-import { make as makeAddress } from "@effect/cluster/EntityAddress"
-import * as EntityId from "@effect/cluster/EntityId"
-import * as EntityType from "@effect/cluster/EntityType"
-import * as Envelope from "@effect/cluster/Envelope"
-import * as Message from "@effect/cluster/Message"
-import { MessageStorage } from "@effect/cluster/MessageStorage"
-import * as Reply from "@effect/cluster/Reply"
-import * as ShardId from "@effect/cluster/ShardId"
-import * as Snowflake from "@effect/cluster/Snowflake"
-import * as Headers from "@effect/platform/Headers"
-import * as Rpc from "@effect/rpc/Rpc"
+import { make as makeAddress } from "effect/cluster/EntityAddress"
+import * as EntityId from "effect/cluster/EntityId"
+import * as EntityType from "effect/cluster/EntityType"
+import * as Envelope from "effect/cluster/Envelope"
+import * as Message from "effect/cluster/Message"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import * as Reply from "effect/cluster/Reply"
+import * as ShardId from "effect/cluster/ShardId"
+import * as Snowflake from "effect/cluster/Snowflake"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Headers from "effect/http/Headers"
+import * as Latch from "effect/Latch"
 import type * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Option from "effect/Option"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import type { Started } from "../../harness/Suite.js"
 
@@ -39,10 +40,10 @@ const cycle = (n: number, inFlight: number) =>
     const storage = yield* MessageStorage
     const ids = yield* Snowflake.Generator
     const waiting = new Map<Snowflake.Snowflake, Deferred.Deferred<void>>()
-    const news = yield* Effect.makeLatch()
+    const news = yield* Latch.make()
     let sum = 0
     const answer = (requestId: Snowflake.Snowflake) =>
-      Effect.zipRight(
+      Effect.andThen(
         storage.saveReply(
           new Reply.ReplyWithContext<Add>({
             reply: new Reply.WithExit<Add>({ id: ids.unsafeNext(), requestId, exit: Exit.succeed(1) }),
@@ -59,7 +60,7 @@ const cycle = (n: number, inFlight: number) =>
       for (const { envelope } of messages) {
         if (envelope._tag !== "Request") continue
         sum += (envelope.payload as { readonly by: number }).by
-        yield* Effect.fork(answer(envelope.requestId))
+        yield* Effect.forkChild(answer(envelope.requestId))
       }
     }))
     const send = (by: number) =>

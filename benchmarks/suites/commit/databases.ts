@@ -4,11 +4,10 @@
  * coordinator recovers nothing after a crash.
  */
 import * as PgClient from "@effect/sql-pg/PgClient"
-import * as SqlClient from "@effect/sql/SqlClient"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Runtime from "effect/Runtime"
+import * as SqlClient from "effect/sql/SqlClient"
 import { closeSync, openSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import * as Network from "synod/network/Network"
@@ -69,15 +68,15 @@ const byHand = (folder: string, both: readonly [Sql, Sql]) =>
         yield* connection.executeUnprepared(`PREPARE TRANSACTION 'hand ${i}'`, [], undefined)
       }))
     const decide = (i: number) =>
-      Effect.async<void, unknown>((resume) =>
+      Effect.callback<void, unknown>((resume) =>
         decisions.append(`commit ${i}\n`, (error) => resume(error === undefined ? Effect.void : Effect.fail(error)))
       )
     const each = (what: (sql: Sql) => Effect.Effect<unknown, unknown>) =>
       Effect.forEach(both, what, { concurrency: "unbounded", discard: true })
     return (i: number) =>
       each((sql) => prepare(sql, i)).pipe(
-        Effect.zipRight(decide(i)),
-        Effect.zipRight(each((sql) => sql.unsafe(`COMMIT PREPARED 'hand ${i}'`)))
+        Effect.andThen(decide(i)),
+        Effect.andThen(each((sql) => sql.unsafe(`COMMIT PREPARED 'hand ${i}'`)))
       )
   })
 
@@ -86,7 +85,7 @@ const warmUpTransfers = 400
 
 const round = (n: number, inFlight: number, both: readonly [Sql, Sql], transfer: Transfer) =>
   Effect.gen(function*() {
-    const fork = Runtime.runFork(yield* Effect.runtime<never>())
+    const fork = Effect.runForkWith(yield* Effect.context<never>())
     const transfers = (count: number) =>
       Effect.promise(() =>
         closedLoop(count, inFlight, (i, done) => {

@@ -25,7 +25,7 @@ const round = (n: number, inFlight: number) =>
     ]
     const options = { node: "bench", nodes: ["bench"], participants: [left, right] }
     const commit = Context.get(yield* Layer.build(TwoPhaseCommit.layer(options)), TwoPhaseCommit.TwoPhaseCommit)
-    const fork = Runtime.runCallback(yield* Effect.runtime<never>())
+    const fork = Runtime.runCallback(yield* Effect.context<never>())
     const measured = yield* Effect.promise(() =>
       closedLoop(n, inFlight, (i, done) => {
         const add = [{ _tag: "Add", key: keyOf(i), amount: 1 } as const]

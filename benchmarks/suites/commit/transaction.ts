@@ -1,4 +1,4 @@
-import * as SqlClient from "@effect/sql/SqlClient"
+import type * as SqlClient from "effect/sql/SqlClient"
 
 /** Returns the service in which the statements of a client look for their connection. */
-export const transactionOf = (_sql: SqlClient.SqlClient) => SqlClient.TransactionConnection
+export const transactionOf = (sql: SqlClient.SqlClient) => sql.transactionService

@@ -1,6 +1,5 @@
 /** The HTTP server of a node. It answers `/kind/id` with a number. */
 import * as Effect from "effect/Effect"
-import * as Runtime from "effect/Runtime"
 import http from "node:http"
 
 interface Content {
@@ -13,8 +12,8 @@ export const serve = <R>(
   port: number,
   answer: (id: string, kind: string, content: Content) => Effect.Effect<number, unknown, R>
 ) =>
-  Effect.flatMap(Effect.runtime<R>(), (runtime) => {
-    const fork = Runtime.runFork(runtime)
+  Effect.flatMap(Effect.context<R>(), (runtime) => {
+    const fork = Effect.runForkWith(runtime)
     const server = http.createServer((request, response) => {
       const [, kind, id] = request.url!.split("/")
       const key = request.headers["idempotency-key"]?.toString()

@@ -75,7 +75,7 @@ await Effect.gen(function*() {
   // `ActorNode.layer` takes no other store, so this changes its own
   const store = yield* ActorStore.ActorStore
   if (kind === "idle") Object.assign(store, { get: counted(store.get), scan: counted(store.scan) })
-  yield* kind === "direct" ? Effect.fork(direct) : kind === "app" ? asApp : asListener
+  yield* kind === "direct" ? Effect.forkChild(direct) : kind === "app" ? asApp : asListener
   report(() => reads)
   return yield* Effect.never
 }).pipe(

@@ -68,12 +68,12 @@ export const service = async (scale: number, count: number): Promise<Started> =>
   const scope = Effect.runSync(Scope.make())
   const nodes = Array.from({ length: count }, (_, i) => `n${i + 1}`)
   const ground = await Effect.runPromise(
-    Scope.extend(Layer.build(Layer.merge(Network.layerMemory({ serialise: true }), Storage.layerMemory)), scope)
+    Scope.provide(Layer.build(Layer.merge(Network.layerMemory({ serialise: true }), Storage.layerMemory)), scope)
   )
   const [first] = await Effect.runPromise(
     Effect.forEach(nodes, (node) => DistributedGraph.make({ node, nodes, graph })).pipe(
       Effect.provide(ground),
-      Scope.extend(scope)
+      Scope.provide(scope)
     )
   )
   const bytes = Effect.map(Context.get(ground, Network.Network).stats, ({ bytesSent }) => bytesSent)

@@ -7,11 +7,13 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import { rmSync } from "node:fs"
 import * as Network from "synod/network/Network"
 import { DistributedLock } from "synod/services/DistributedLock"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
+import * as OldEffect from "../../../test/old/Effect.js"
 import { temporaryFolder } from "../../harness/Machine.js"
 import type { Started } from "../../harness/Suite.js"
 import { callers } from "./Client.js"
@@ -21,8 +23,8 @@ type WithLock = (body: Effect.Effect<void>) => Effect.Effect<void, unknown>
 /** The others come to wait while one is inside. */
 const fibers = (withLock: WithLock) => async (n: number) => {
   let done = 0
-  const section = withLock(Effect.zipRight(Effect.yieldNow(), Effect.sync(() => void done++)))
-  const fiber = Effect.repeatN(section, Math.floor(n / callers) - 1)
+  const section = withLock(Effect.andThen(Effect.yieldNow, Effect.sync(() => void done++)))
+  const fiber = OldEffect.repeatN(section, Math.floor(n / callers) - 1)
   await Effect.runPromise(Effect.all(Array.from({ length: callers }, () => fiber), {
     concurrency: "unbounded",
     discard: true
@@ -48,6 +50,6 @@ export const cohort = async (): Promise<Started> => {
 }
 
 export const semaphore = (): Promise<Started> => {
-  const one = Effect.unsafeMakeSemaphore(1)
+  const one = Semaphore.makeUnsafe(1)
   return Promise.resolve({ run: fibers((body) => one.withPermits(1)(body)) })
 }

@@ -22,7 +22,7 @@ const loop = (locks: DistributedLock.DistributedLockService, n: number) =>
   })
 
 const open = Effect.map(DistributedLock.DistributedLock, (locks) => {
-  const held = new Map<string, Scope.CloseableScope>()
+  const held = new Map<string, Scope.Closeable>()
   return (request: Asked, answer: Answer): void => {
     if (request._tag === "Fibers") return answer(Exit.fail(new Error("locks know no such request")))
     if (request._tag === "Embedded") return void Effect.runCallback(loop(locks, request.n), { onExit: answer })

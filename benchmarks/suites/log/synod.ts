@@ -21,7 +21,7 @@ const useJournal = <A>(directory: string, use: (journal: Storage.Journal) => Eff
 
 /** Appends n records, batch after batch, and gives the seconds until the last one is durable. */
 const append = (journal: Storage.Journal, n: number, batch: number): Effect.Effect<number> =>
-  Effect.async((resume) => {
+  Effect.callback((resume) => {
     const record = new Uint8Array(recordBytes)
     const frame = [record]
     const started = performance.now()

@@ -103,7 +103,7 @@ export const host = <I, E>(
       }
     })
     process.send?.("ready")
-    yield* Effect.async<void>((resume) => {
+    yield* Effect.callback<void>((resume) => {
       process.once("disconnect", () => resume(Effect.void))
     })
   })

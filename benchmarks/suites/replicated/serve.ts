@@ -32,7 +32,7 @@ const open = Effect.map(KeyValue.KeyValue, (store) => {
   return (request: Asked, answer: Answer): void => {
     switch (request._tag) {
       case "Put":
-        return put(request.key, request.value, (exit) => answer(Exit.as(exit, undefined)))
+        return put(request.key, request.value, (exit) => answer(Exit.map(exit, () => undefined)))
       case "Get":
         return replica.unsafeRead((store) => store.get(request.key), answer)
       case "Embedded":

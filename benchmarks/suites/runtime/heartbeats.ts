@@ -4,14 +4,14 @@
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import { Deterministic } from "synod/lab"
+import * as OldExit from "../../../test/old/Exit.js"
 import type { Round } from "../../harness/Suite.js"
 
 class Join extends Actor.Message("Join", { others: Schema.Array(Schema.Any) }) {}
@@ -67,7 +67,7 @@ const member = (node: number, beats: number, carrier: Carrier) =>
           Effect.forEach(
             state.others,
             (peer, i) =>
-              Effect.forkDaemon(Effect.andThen(Effect.sleep(travel(node, i, state.beats)), Effect.sync(send(peer)))),
+              Effect.forkDetach(Effect.andThen(Effect.sleep(travel(node, i, state.beats)), Effect.sync(send(peer)))),
             {
               discard: true
             }
@@ -103,7 +103,7 @@ export const simulated = (carrier: Carrier) => async () => {
     run: async (n: number): Promise<Round> => {
       const options = { seed: ++seed, maxTurns: Number.POSITIVE_INFINITY, strategy: "random" } as const
       const { exit } = await Effect.runPromise(Deterministic.run(program(n, carrier), options))
-      return Exit.getOrElse(exit, (cause) => {
+      return OldExit.getOrElse(exit, (cause) => {
         throw new Error(String(cause))
       })
     }
@@ -117,7 +117,7 @@ export const testClock = async () => {
     run: (n: number): Promise<Round> =>
       Effect.runPromise(
         Effect.gen(function*() {
-          const fiber = yield* Effect.fork(program(n, "fiber"))
+          const fiber = yield* Effect.forkChild(program(n, "fiber"))
           for (let i = 0; i < (beatsOf(n) + 2) * 10; i++) yield* TestClock.adjust(Duration.millis(everyMillis / 10))
           return yield* Fiber.join(fiber)
         }).pipe(Effect.provide(TestContext.TestContext))

@@ -2,11 +2,11 @@
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import { ActorStore, DurableActors, KeyValue, Raft } from "synod"
 import { Deterministic } from "synod/lab"
 import * as Nodes from "synod/lab/testing/Nodes"
+import * as OldExit from "../../../test/old/Exit.js"
 import type { Round } from "../../harness/Suite.js"
 import { add, Counter } from "../durable/counter.js"
 import { type Counts, makeMeter, type Meter } from "./meter.js"
@@ -119,7 +119,7 @@ const program = (shape: Shape, n: number) =>
 export const count = async (shape: Shape, n: number): Promise<Round> => {
   const options = { seed: 1, maxTurns: Number.POSITIVE_INFINITY, strategy: "random" } as const
   const { exit } = await Effect.runPromise(Deterministic.run(Effect.scoped(program(shape, n)), options))
-  return Exit.getOrElse(exit, (cause) => {
+  return OldExit.getOrElse(exit, (cause) => {
     throw new Error(Cause.pretty(cause))
   })
 }

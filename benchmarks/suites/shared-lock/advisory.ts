@@ -7,12 +7,12 @@
  * `DistributedLock`. It has no leases and no queue. Both the lock and its release wait for the disk.
  */
 import { PgClient } from "@effect/sql-pg"
-import type { Connection } from "@effect/sql/SqlConnection"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
+import type { Connection } from "effect/sql/SqlConnection"
 import { start } from "../commit/postgres.js"
 import type { Client } from "../lock/Client.js"
 import { callers } from "../lock/Client.js"
@@ -54,7 +54,7 @@ const connectBy = async (recipe: Recipe): Promise<Client> => {
   )
   const sessions: Array<Connection> = []
   for (let caller = 0; caller < callers; caller++) {
-    sessions.push(await Effect.runPromise(Scope.extend(sql.reserve, scope)))
+    sessions.push(await Effect.runPromise(Scope.provide(sql.reserve, scope)))
   }
   const names = new Map<number, string>()
   const query = (

@@ -25,7 +25,7 @@ export const connectEtcd = async (fairness?: Fairness): Promise<Client> => {
   const { clientPorts, stop } = await startMembers()
   const engine = EtcdLog.layer({ endpoints: clientPorts.map((port) => `http://127.0.0.1:${port}`) })
   // the members have just started
-  return connect(Layer.retry(engine, Schedule.intersect(Schedule.spaced(100), Schedule.recurs(100))), stop, fairness)
+  return connect(Layer.retry(engine, Schedule.max([Schedule.spaced(100), Schedule.recurs(100)])), stop, fairness)
 }
 
 export const connectPostgres = async (fairness?: Fairness): Promise<Client> => {
@@ -51,7 +51,7 @@ const connect = async (
     lock: (caller, name, done) => {
       let left: ((error?: Error) => void) | undefined
       const body = (token: bigint) =>
-        Effect.async<void>((resume) => {
+        Effect.callback<void>((resume) => {
           leave.set(caller, (done) => {
             left = done
             resume(Effect.void)

@@ -55,10 +55,10 @@ export const start = (count: number) => async (): Promise<Started> => {
     const scope = await Effect.runPromise(Scope.make())
     const datasets = datasetsOf(told("a"))
     const layer = layerOf(told("a"), datasets)
-    const service = Context.get(await Effect.runPromise(Scope.extend(Layer.build(layer), scope)), DistributedSort)
+    const service = Context.get(await Effect.runPromise(Scope.provide(Layer.build(layer), scope)), DistributedSort)
     sort = () =>
       Effect.runPromise(
-        Effect.zipRight(
+        Effect.andThen(
           service.run({ kind: "float64", input: "in", output: "out" }),
           datasets.rename("out", "out.unfinished")
         )

@@ -42,7 +42,7 @@ export const hand: Codec.Codec<Entry> = {
 
 /** Derived from the Schema. */
 export const derived: Codec.Codec<Entry> = Codec.fromSchema(
-  Schema.Struct({ term: Schema.Int, index: Schema.Int, key: Schema.String, value: Schema.Uint8ArrayFromSelf })
+  Schema.Struct({ term: Schema.Int, index: Schema.Int, key: Schema.String, value: Schema.Uint8Array })
 )
 
 const pool = Array.from({ length: 64 }, (_, i) => ({

@@ -78,11 +78,11 @@ export const Request = <
   F = never,
   FI = never,
   // these come last, because programs may give the others explicitly
-  SuccessSchema = Schema.Schema<A, I, unknown>,
-  FailureSchema = [F] extends [never] ? typeof Schema.Never : Schema.Schema<F, FI, unknown>
+  SuccessSchema = Schema.Codec<A, I, unknown, unknown>,
+  FailureSchema = [F] extends [never] ? typeof Schema.Never : Schema.Codec<F, FI, unknown, unknown>
 >(tag: Tag, options: {
-  readonly success: SuccessSchema & Schema.Schema<A, I, unknown>
-  readonly failure?: FailureSchema & Schema.Schema<F, FI, unknown>
+  readonly success: SuccessSchema & Schema.Codec<A, I, unknown, unknown>
+  readonly failure?: FailureSchema & Schema.Codec<F, FI, unknown, unknown>
   readonly payload?: Fields
 }): MessageClass<Tag, Fields, Asked<A, F>> & { readonly success: SuccessSchema; readonly failure: FailureSchema } =>
   // the class is built at runtime, and no instance carries the answer of its type

@@ -96,8 +96,8 @@ export interface Declaration<in M, S, Event, All extends Tagged, Job extends Tag
  * @category constructors
  */
 export const map = <K extends Key, KI, V, VI>(
-  key: Schema.Schema<K, KI>,
-  value: Schema.Schema<V, VI>
+  key: Schema.Codec<K, KI>,
+  value: Schema.Codec<V, VI>
 ): CollectionSchema<K, V> => ({ key, value })
 
 /**
@@ -153,8 +153,8 @@ export const make = <
     }
   >
   /** A handler that takes longer is interrupted, and counts as crashed. Defaults to the `stepTimeout` of the layer. */
-  readonly stepTimeout?: Duration.DurationInput
-  readonly state: Schema.Schema<S, SI> & NotAState<NoInfer<S>>
+  readonly stepTimeout?: Duration.Input
+  readonly state: Schema.Codec<S, SI> & NotAState<NoInfer<S>>
   /** Returns the state of an actor that has stored none. */
   readonly initial: (id: string) => Returned<S>
   /** Sorted maps of any size, which handlers find in `self.collections`. */
@@ -166,7 +166,7 @@ export const make = <
   readonly indexes?: I & Readonly<Record<string, Index<NoInfer<S>>>>
   /** Whether PostgreSQL also keeps the states and the collections as `jsonb`. Other stores do not. Defaults to false. */
   readonly sql?: boolean
-  readonly events?: Schema.Schema<Event, EI>
+  readonly events?: Schema.Codec<Event, EI>
   /** The number of events that each actor keeps for its subscribers. Defaults to 1,000. */
   readonly keptEvents?: number
   /** The ids of actors that start by themselves, and never sleep. */
@@ -275,7 +275,7 @@ export const expose = <
    *
    * @since 0.7.0
    */
-  readonly presence?: Schema.Schema<Presence, PresenceI>
+  readonly presence?: Schema.Codec<Presence, PresenceI>
   /**
    * Returns the next view after an event, so that a watcher gets events instead of whole views. That holds only for a
    * watcher whom `authorize` allows the action `events`, because it gets every later event of the actor.

@@ -8,6 +8,7 @@ import type * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
+import type * as Microtask from "../../fibers/Microtask.js"
 import type { SpawnError } from "../ActorError.js"
 import type { DeadLetterReason } from "../DeadLetters.js"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
@@ -87,7 +88,7 @@ export interface Cell extends ActorRef<never> {
   alive: boolean
   /** Whether the fiber runs on the dispatcher's stack. */
   isHere: boolean
-  scope: Scope.CloseableScope | undefined
+  scope: Scope.Closeable | undefined
   /** The last ask of the actor's handler. */
   asking: Ask | undefined
 
@@ -102,7 +103,7 @@ export interface Cell extends ActorRef<never> {
 
   /** Provides the Scope of the instance. It is created for the first Effect. */
   inScope(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown>
-  instanceScope(): Scope.CloseableScope
+  instanceScope(): Scope.Closeable
   /** Returns the next effect for the actor's fiber. It is the parking effect if there is nothing to do. */
   next(): Effect.Effect<unknown, unknown, unknown>
   /** Takes the result of that effect. */
@@ -231,7 +232,7 @@ export class Extras {
   /** The fiber that handles a crash. */
   supervisor: AnyFiber | undefined = undefined
   /** Opens when the finalizers of the instance before a restart have ended. */
-  scopeClosed: Effect.Latch | undefined = undefined
+  scopeClosed: Microtask.Latch | undefined = undefined
   /** Receives the result of the first `initial`. */
   starter: Starter | undefined = undefined
 }

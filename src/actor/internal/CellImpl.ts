@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import { refusePromise } from "../../core/internal/promises.js"
-import { compareByIdentity } from "../../edition/Identity.js"
+import { compareByIdentity } from "../../fibers/Identity.js"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
 import { endLater, resumeHere, withActor } from "./actorFiber.js"
 import { admit, capacityOf, hold, release } from "./Capacity.js"
@@ -51,7 +51,7 @@ export class CellImpl implements Cell, Runnable {
   alive = true
   instance = 1
   fiber: AnyFiber | undefined = undefined
-  scope: Scope.CloseableScope | undefined = undefined
+  scope: Scope.Closeable | undefined = undefined
   /** Whether the context of the fiber contains the Scope. */
   private scoped = false
   children: Children<Cell> | undefined = undefined
@@ -312,7 +312,7 @@ export class CellImpl implements Cell, Runnable {
       this.settle(exit.value)
       return undefined
     }
-    return this.inScope(declares ? Effect.catchAllCause(effect, declared) : effect)
+    return this.inScope(declares ? Effect.catchCause(effect, declared) : effect)
   }
 
   inScope(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown> {
@@ -321,7 +321,7 @@ export class CellImpl implements Cell, Runnable {
     return withActor(this, this.instanceScope(), effect)
   }
 
-  instanceScope(): Scope.CloseableScope {
+  instanceScope(): Scope.Closeable {
     return this.scope ??= makeScope()
   }
 

@@ -4,7 +4,7 @@
  * sleeping fiber, on the Effect Clock.
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../edition/time/Durations.js"
+import * as Durations from "../../time/Durations.js"
 import { type AnyFiber, interrupt } from "./fiber.js"
 
 /** What the list needs of an ask. */
@@ -69,6 +69,6 @@ export class Deadlines<A extends Expiring<A>> {
       this.asleep = false
       return Effect.void
     }
-    return Effect.zipRight(Durations.sleep(this.first.deadline - now), this.watch)
+    return Effect.andThen(Durations.sleep(this.first.deadline - now), this.watch)
   })
 }

@@ -9,7 +9,7 @@
  * The number of messages between two readings of the clock follows from their duration. One reading costs as much as
  * two plain messages, but 64 slow messages are a long turn.
  */
-import * as AsyncContext from "../../edition/AsyncContext.js"
+import * as AsyncContext from "../../fibers/AsyncContext.js"
 import type { Turns } from "../Dispatcher.js"
 import { Ring } from "./Ring.js"
 

@@ -24,7 +24,7 @@ export const isLater = (answered: Answered<unknown, unknown>): boolean => answer
  * Returns whether a handler's result is an Effect or an `Answered`. `Answered` has the type id of an Effect, so that
  * the hot path needs only one test.
  */
-export const isSpecial = (result: object): boolean => Effect.EffectTypeId in result
+export const isSpecial = (result: object): boolean => Effect.TypeId in result
 
 export const askTag = "synod/Ask"
 export const noteTag = "synod/Note"

@@ -8,7 +8,8 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Durations from "../../edition/time/Durations.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as Durations from "../../time/Durations.js"
 import type { SpawnError } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
 import * as Mailbox from "../Mailbox.js"
@@ -103,7 +104,7 @@ class GroupImpl implements GroupLifecycle {
   }
 
   private wait(child: Cell, register: () => void): Effect.Effect<Begun> {
-    return Effect.async<Begun>((resume) => {
+    return Microtask.callback<Begun>((resume) => {
       this.waiters.set(child, (outcome) => resume(Effect.succeed(outcome)))
       register()
     })
@@ -116,14 +117,14 @@ class GroupImpl implements GroupLifecycle {
   private readonly work: Effect.Effect<void> = Effect.suspend(() => {
     for (const [child, reason] of this.ended) {
       if (this.cell.stopRequested) break
-      return Effect.zipRight(this.restart(child, reason), Effect.suspend(() => this.work))
+      return Effect.andThen(this.restart(child, reason), Effect.suspend(() => this.work))
     }
     this.working = false
     return Effect.void
   })
 
   private restart(child: Cell, reason: Reason): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const cause = reason._tag === "Failed" ? reason.cause : Cause.empty
       if (!this.shared.allows()) return this.giveUp(child, reason)
       const restarts = this.group.strategy === "one-for-one"
@@ -132,7 +133,7 @@ class GroupImpl implements GroupLifecycle {
       restarts.begin()
       const affected = this.affected(child)
       const { pace } = this.cell.system
-      for (const other of affected.toReversed()) yield* Effect.zipRight(pace.step, this.end(other, reason))
+      for (const other of affected.toReversed()) yield* Effect.andThen(pace.step, this.end(other, reason))
       if (!(yield* restarts.delay(cause))) return this.giveUp(child, reason)
       for (const other of affected) {
         yield* pace.step
@@ -162,10 +163,10 @@ class GroupImpl implements GroupLifecycle {
     const left = Effect.suspend(() => {
       if (child.status >= GATED) return Effect.void
       this.leaving.add(child)
-      const late = Effect.zipRight(Durations.sleep(child.options.shutdownMillis), interrupted)
-      return Effect.raceFirst(this.wait(child, () => child.leave()), Effect.zipRight(late, Effect.never))
+      const late = Effect.andThen(Durations.sleep(child.options.shutdownMillis), interrupted)
+      return Effect.raceFirst(this.wait(child, () => child.leave()), Effect.andThen(late, Effect.never))
     })
-    return Effect.zipRight(
+    return Effect.andThen(
       left,
       Effect.suspend(() =>
         endBeforeRestart(child, reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void, reason)

@@ -13,10 +13,10 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import * as Callers from "../../edition/Callers.js"
-import * as Fibers from "../../edition/Fibers.js"
-import * as Durations from "../../edition/time/Durations.js"
-import * as Standstill from "../../edition/time/Standstill.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
+import * as Durations from "../../time/Durations.js"
+import * as Standstill from "../../time/Standstill.js"
 import { SpawnError } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
 import { startFiber, supervise } from "./actorFiber.js"
@@ -47,7 +47,7 @@ const decisions = new WeakMap<Cell, Decision>()
 /** Decides about a crash in a handler while its fiber still runs. Unless the actor resumes, `onExit` follows. */
 export const resumesAfter = (cell: Cell, cause: Cause.Cause<unknown>): boolean => {
   const isStarting = cell.extras?.starter !== undefined || beginning.has(cell)
-  if (cell.status === CLOSED || isStarting || Cause.isInterruptedOnly(cause)) return false
+  if (cell.status === CLOSED || isStarting || Cause.hasInterruptsOnly(cause)) return false
   poison(cell, { _tag: "Failed", cause })
   if (cell.stopRequested && !hasBacklog(cell)) return false
 
@@ -73,7 +73,7 @@ const onResume = (cell: Cell, cause: Cause.Cause<unknown>): void => {
 /** Called when the fiber of an instance has ended, normally, by interruption or by a crash. */
 export const onExit = (cell: Cell, exit: AnyExit): void => {
   if (cell.status === CLOSED) return // the actor was abandoned and has already terminated
-  if (Exit.isSuccess(exit) || Cause.isInterruptedOnly(exit.cause)) {
+  if (Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) {
     // an interrupted handler did not complete its message
     poison(cell, stopped)
     if (cell.extras?.starter !== undefined) return failStart(cell, exit)
@@ -95,7 +95,7 @@ export const onCrash = (cell: Cell, cause: Cause.Cause<unknown>): void => {
   const decided = decisions.get(cell) ?? decide(cell, cause)
   decisions.delete(cell)
   if (typeof decided === "object") {
-    return finish(cell, { _tag: "Failed", cause: Cause.sequential(cause, Cause.die(decided.defect)) })
+    return finish(cell, { _tag: "Failed", cause: Cause.combine(cause, Cause.die(decided.defect)) })
   }
   switch (decided === "resume" && beginning.has(cell) ? "restart" : decided) {
     case "stop":
@@ -162,7 +162,7 @@ const endInstance = (cell: Cell, exit: Exit.Exit<unknown, unknown>, reason: Reas
     cell.self?.end()
     forgetOwed(cell, reason)
     if (isBare(cell, exit)) return Effect.void
-    const ending = fork(cell.inherited, Effect.zipRight(stopChildren(cell), closeScope(cell, exit)))
+    const ending = fork(cell.inherited, Effect.andThen(stopChildren(cell), closeScope(cell, exit)))
     endings.set(cell, ending)
     ending.addObserver(() => endings.delete(cell))
     return Effect.uninterruptible(ended(ending))
@@ -210,14 +210,14 @@ export const stopAll = (
       const { youngest } = cells
       if (youngest === undefined) return Effect.void
       const { step } = youngest.system.pace
-      if (!isIndependent(youngest)) return Effect.zipRight(stopAndWait(youngest, left(youngest)), step)
+      if (!isIndependent(youngest)) return Effect.andThen(stopAndWait(youngest, left(youngest)), step)
       const together: Array<Cell> = []
       for (let cell: Cell | undefined = youngest; cell !== undefined && isIndependent(cell); cell = cell.elder) {
         together.push(cell)
       }
       // each termination begins before the next stop, so that the pace sees its cost
-      const begin = (cell: Cell) => Effect.zipRight(Effect.map(step, () => stop(cell, left(cell))), Effect.yieldNow())
-      return Effect.zipRight(
+      const begin = (cell: Cell) => Effect.andThen(Effect.map(step, () => stop(cell, left(cell))), Microtask.yieldNow)
+      return Effect.andThen(
         Effect.forEach(together, begin, { discard: true }),
         Effect.forEach(together, (cell) => stopAndWait(cell, 0), { discard: true })
       )
@@ -232,8 +232,8 @@ export const stopAll = (
 export const abandon = (cells: Children<Cell> | undefined): Effect.Effect<void> =>
   Effect.forEach(cells?.inStopOrder() ?? [], (cell) =>
     abandon(cell.children).pipe(
-      Effect.zipRight(cell.system.pace.step),
-      Effect.zipRight(Effect.sync(() => stopNow(cell)))
+      Effect.andThen(cell.system.pace.step),
+      Effect.andThen(Effect.sync(() => stopNow(cell)))
     ), { discard: true })
 
 /** Also shortens the deadline of a stop that has begun. */
@@ -253,7 +253,7 @@ const closeScope = (cell: Cell, exit: Exit.Exit<unknown, unknown>): Effect.Effec
 
     let close = Scope.close(scope, exit)
     if (cell.status !== CLOSED) {
-      cell.more.scopeClosed = Effect.unsafeMakeLatch()
+      cell.more.scopeClosed = new Microtask.Latch()
       close = Effect.ensuring(close, cell.more.scopeClosed.open)
     }
     // in Effect 3, the interruption at the deadline would skip the finalizers after a late one
@@ -271,15 +271,15 @@ export const inTime = (
   millis: number,
   effect: Effect.Effect<void>
 ): Effect.Effect<void> =>
-  Effect.async<void>((resume) => {
+  Microtask.callback<void>((resume) => {
     const work = fork(refs, effect)
-    const exit = Fibers.poll(work)
-    if (exit !== null) return resume(exit)
+    const exit = work.pollUnsafe()
+    if (exit !== undefined) return resume(exit)
     const late = Effect.suspend(() => {
-      resume(Effect.logWarning(`${what} did not end within ${millis} ms`))
+      resume(ObservedLog.warning(`${what} did not end within ${millis} ms`))
       return Effect.sync(() => interrupt(work))
     })
-    const limit = fork(refs, Effect.zipRight(Standstill.lastDeadline(millis), late))
+    const limit = fork(refs, Effect.andThen(Standstill.lastDeadline(millis), late))
     work.addObserver((exit) => {
       interrupt(limit)
       resume(exit)
@@ -292,7 +292,7 @@ export const inTime = (
 
 const ofCell = (cell: Cell, part: string, effect: Effect.Effect<void>): Effect.Effect<void> => {
   const what = `${part} of ${cell.path}`
-  const logged = Effect.catchAllCause(effect, (cause) => Effect.logWarning(`${what} failed`, cause))
+  const logged = Effect.catchCause(effect, (cause) => ObservedLog.warning(`${what} failed`, cause))
   return inTime(cell.inherited, what, cell.options.shutdownMillis, logged)
 }
 
@@ -357,7 +357,7 @@ const failStart = (cell: Cell, exit: AnyExit): void => {
     cell.inherited,
     Effect.map(endInstance(cell, exit, reason), () => {
       terminate(cell, reason, false)
-      const declared = Cause.isDie(cause) ? undefined : Cause.failureOption(cause)
+      const declared = Cause.hasDies(cause) ? undefined : Cause.findErrorOption(cause)
       starter.end(
         declared !== undefined && declared._tag === "Some"
           ? Exit.fail(declared.value)
@@ -419,7 +419,7 @@ export const armDeadline = (cell: Cell, millis: number): void => {
       interrupt(fiber)
       yield* Standstill.lastDeadline(cell.options.shutdownMillis)
       if (cell.fiber !== fiber) return
-      yield* Effect.logWarning(`the handler of ${cell.path} cannot be interrupted and is abandoned`)
+      yield* ObservedLog.warning(`the handler of ${cell.path} cannot be interrupted and is abandoned`)
       cell.fiber = undefined
       onExit(cell, Exit.void)
     })
@@ -428,7 +428,7 @@ export const armDeadline = (cell: Cell, millis: number): void => {
 
 /** Stops an actor and waits until it has terminated. */
 export const stopAndWait = (cell: Cell, millis: number): Effect.Effect<void> =>
-  Callers.callback<void>((resume) => {
+  Microtask.callback<void>((resume) => {
     if (cell.terminated !== undefined) return resume(Effect.void)
     ;(cell.watchers ??= new Set()).add(() => resume(Effect.void))
     stop(cell, millis)

@@ -4,7 +4,8 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
-import * as Streams from "../../edition/Streams.js"
+import * as Streams from "../../fibers/Streams.js"
+import * as OldStream from "../../old/Stream.js"
 import type { Cell } from "./Cell.js"
 import type { Pace } from "./Pace.js"
 import { textOf } from "./remote/addressCodec.js"
@@ -97,8 +98,8 @@ export class Listings implements ReceptionistService {
     })
     // the list is built when the subscriber takes it, not for each change
     const lists = Stream.mapEffect(
-      Stream.mapChunks(signals, () => Chunk.of(this.members(key.id).length)),
-      (length) => Effect.zipRight(length > shortList ? this.pace.nextTurn : Effect.void, this.find(key))
+      OldStream.mapChunks(signals, () => Chunk.of(this.members(key.id).length)),
+      (length) => Effect.andThen(length > shortList ? this.pace.nextTurn : Effect.void, this.find(key))
     )
     return Stream.changesWith(lists, (a, b) => a === b)
   }

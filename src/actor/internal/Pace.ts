@@ -4,7 +4,7 @@
  * operations, however long they take: 10,000 terminations took one turn of 150 ms.
  */
 import * as Effect from "effect/Effect"
-import * as Callers from "../../edition/Callers.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { Turns } from "../Dispatcher.js"
 import { type AnyFiber, canWait } from "./fiber.js"
 import { Ring } from "./Ring.js"
@@ -36,7 +36,7 @@ export class Pace {
     return false
   }
 
-  readonly nextTurn: Effect.Effect<void> = Callers.callback((resume) => {
+  readonly nextTurn: Effect.Effect<void> = Microtask.callback((resume) => {
     this.waiting.push(() => resume(Effect.void))
     if (this.isReleasing) return
     this.isReleasing = true
@@ -47,7 +47,7 @@ export class Pace {
   readonly step: Effect.Effect<void> = Effect.suspend(() => this.isOver() ? this.nextTurn : Effect.void)
 
   /** Like `step`, before an operation that a program may repeat in a loop of its own. */
-  readonly inLoop: Effect.Effect<void> = Effect.withFiberRuntime((fiber) =>
+  readonly inLoop: Effect.Effect<void> = Effect.withFiber((fiber) =>
     ++this.operations % unchecked === 0 && this.isOver() && canWait(fiber as AnyFiber) ? this.nextTurn : Effect.void
   )
 

@@ -1,8 +1,8 @@
 /** The limit and the delays of restarts, for one actor or for a group. */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Schedule from "effect/Schedule"
-import * as Durations from "../../edition/time/Durations.js"
+import * as OldSchedule from "../../old/Schedule.js"
+import * as Durations from "../../time/Durations.js"
 import { Ring } from "./Ring.js"
 import type { Supervision } from "./types.js"
 
@@ -11,7 +11,7 @@ type Limits = Omit<Supervision, "decide">
 export class Restarts {
   /** The times of the crashes within the last period. */
   private readonly crashes = new Ring<number>()
-  private driver: Schedule.ScheduleDriver<unknown, Cause.Cause<unknown>> | undefined = undefined
+  private driver: OldSchedule.ScheduleDriver<unknown, Cause.Cause<unknown>> | undefined = undefined
   /** When the last restart was complete. Undefined during a restart, whose backoff and `initial` are no quiet time. */
   private runningSince: number | undefined = undefined
 
@@ -35,9 +35,9 @@ export class Restarts {
 
   /** Waits for the next delay of the backoff. Returns false if its Schedule has ended. */
   delay(cause: Cause.Cause<unknown>): Effect.Effect<boolean> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (this.limits.backoff === undefined) return true
-      this.driver ??= yield* Schedule.driver(this.limits.backoff)
+      this.driver ??= yield* OldSchedule.driver(this.limits.backoff)
       return (yield* Effect.exit(Durations.steadily(this.driver.next(cause))))._tag === "Success"
     })
   }

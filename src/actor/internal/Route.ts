@@ -5,6 +5,7 @@
 import * as Effect from "effect/Effect"
 import { escape } from "../../core/Names.js"
 import { hashLabel, make, mix } from "../../core/Prng.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import type { Cell, Extras } from "./Cell.js"
 import { Ask } from "./Envelope.js"
 import { fork } from "./fiber.js"
@@ -79,7 +80,7 @@ const choiceOf = (
       key = hashLabel(hash(message))
     } catch (error) {
       const warning = `hash of the router ${router.path} throws for ${message._tag}. Such messages are dead letters`
-      if (!isReported) fork(router.inherited, Effect.logWarning(warning, error))
+      if (!isReported) fork(router.inherited, ObservedLog.warning(warning, error))
       isReported = true
       return undefined // a dead letter, because the sender is not responsible for the error
     }

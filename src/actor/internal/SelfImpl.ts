@@ -1,11 +1,14 @@
 /** The implementation of `Self` for one actor instance. Its timers and watches end with the instance. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import type * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
-import * as Requests from "../../edition/Requests.js"
-import * as Durations from "../../edition/time/Durations.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as Requests from "../../fibers/Requests.js"
+import * as OldSchedule from "../../old/Schedule.js"
+import * as Durations from "../../time/Durations.js"
 import { type SpawnError, StashFull } from "../ActorError.js"
 import type { Terminated } from "../DeathWatch.js"
 import type { Cell } from "./Cell.js"
@@ -96,7 +99,7 @@ export class SelfImpl implements Self<Tagged> {
         Effect.exit(span === undefined ? effect : Effect.withParentSpan(effect, span)),
         (exit) => Effect.sync(() => this.cell.note(new Note(() => this.over ? undefined : message(exit))))
       )
-      return Effect.asVoid(Effect.forkIn(Requests.outside(piped), this.cell.instanceScope()))
+      return Effect.asVoid(Microtask.forkIn(Requests.outside(piped), this.cell.instanceScope()))
     })
   }
 
@@ -138,13 +141,13 @@ export class SelfImpl implements Self<Tagged> {
   get timers(): Timers<Tagged> {
     return {
       once: (key, delay, message) =>
-        this.arm(key, (timer) => Effect.zipRight(Durations.sleep(delay), this.tick(key, timer, message))),
+        this.arm(key, (timer) => Effect.andThen(Durations.sleep(delay), this.tick(key, timer, message))),
       every: (key, schedule, message) =>
         this.arm(key, (timer) =>
           Effect.flatMap(
-            Schedule.driver(Schedule.isSchedule(schedule) ? schedule : Schedule.spaced(schedule)),
+            OldSchedule.driver(Schedule.isSchedule(schedule) ? schedule : Schedule.spaced(schedule)),
             (driver) =>
-              Effect.ignore(Effect.forever(Effect.zipRight(
+              Effect.ignore(Microtask.forever(Effect.andThen(
                 // the first step of a schedule is its first delay, so a fixed delay does not tick immediately
                 Durations.patiently(driver.next(undefined)),
                 this.tick(undefined, timer, message)
@@ -164,7 +167,7 @@ export class SelfImpl implements Self<Tagged> {
 
   /** Adds a tick to the mailbox and waits until it was handled. `key` is given if the timer ends with this tick. */
   private tick(key: string | undefined, timer: Timer, message: Tagged): Effect.Effect<void> {
-    return Effect.async<void>((resume) => {
+    return Microtask.callback<void>((resume) => {
       const open = () => {
         if (!timer.active) return undefined
         if (key !== undefined) this.forget(key, timer)
@@ -195,5 +198,5 @@ export class SelfImpl implements Self<Tagged> {
   }
 }
 
-export const millisOf = (duration: Duration.DurationInput | undefined, otherwise: number): number =>
-  duration === undefined ? otherwise : Duration.toMillis(duration)
+export const millisOf = (duration: Duration.Input | undefined, otherwise: number): number =>
+  duration === undefined ? otherwise : clampedMillis(duration)

@@ -3,19 +3,20 @@
  * that all cells share.
  */
 import type * as Clock from "effect/Clock"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
-import * as AsyncContext from "../../edition/AsyncContext.js"
-import * as Callers from "../../edition/Callers.js"
-import * as Streams from "../../edition/Streams.js"
-import { stopwatch } from "../../edition/time/Durations.js"
-import * as Standstill from "../../edition/time/Standstill.js"
-import { shielded } from "../../edition/Waits.js"
+import * as AsyncContext from "../../fibers/AsyncContext.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
+import * as Streams from "../../fibers/Streams.js"
+import { shielded } from "../../fibers/Waits.js"
+import { stopwatch } from "../../time/Durations.js"
+import * as Standstill from "../../time/Standstill.js"
 import { AskTimeout, SpawnError } from "../ActorError.js"
 import type { DeadLetter, DeadLetterReason } from "../DeadLetters.js"
 import type { Address, Terminated } from "../DeathWatch.js"
@@ -102,7 +103,7 @@ const cellOptions = (options: SpawnOptions | undefined): CellOptions =>
     mailbox: options.mailbox ?? standard.mailbox,
     supervision: options.supervision ?? standard.supervision,
     drain: options.drain,
-    shutdownMillis: options.shutdown === undefined ? standard.shutdownMillis : Duration.toMillis(options.shutdown)
+    shutdownMillis: options.shutdown === undefined ? standard.shutdownMillis : clampedMillis(options.shutdown)
   }
 
 /** Makes a wait as interruptible as the spawner is. */
@@ -204,7 +205,7 @@ export class SystemImpl implements RemoteSystem {
         return undefined
       }
       // an Exit cannot be refused here, because `Effect.succeed` returns one
-      if (Option.isOption(state) || Either.isEither(state)) throw runnableState(cell)
+      if (Option.isOption(state) || Result.isResult(state)) throw runnableState(cell)
       return cell.inScope(Effect.map(state, (value) => {
         if (Effect.isEffect(value)) throw runnableState(cell)
         cell.state = value
@@ -247,10 +248,10 @@ export class SystemImpl implements RemoteSystem {
     prepare: ((cell: Cell) => void) | undefined,
     restore: Restore
   ): Effect.Effect<ActorRef<M>, E | SpawnError, R> {
-    return Effect.withFiberRuntime<ActorRef<M>, E | SpawnError, R>((fiber) => {
+    return Effect.withFiber<ActorRef<M>, E | SpawnError, R>((fiber) => {
       // checked at every 16th start, because reading the clock costs a thirtieth of a start
       if (this.counters.spawned % 16 === 0 && this.pace.isOver() && canWait(fiber as AnyFiber)) {
-        return Effect.zipRight(restore(this.pace.nextTurn), this.start(parent, behavior, options, prepare, restore))
+        return Effect.andThen(restore(this.pace.nextTurn), this.start(parent, behavior, options, prepare, restore))
       }
       const siblings = parent === undefined ? this.roots : parent.children ??= new Children<Cell>()
       const chosen = options?.name
@@ -334,7 +335,7 @@ export class SystemImpl implements RemoteSystem {
         starter.end(Exit.succeed(cell))
       })
     )
-    const started = Callers.callback<Cell, unknown>((resume) => starter.wait(resume))
+    const started = Microtask.callback<Cell, unknown>((resume) => starter.wait(resume))
     return Effect.onInterrupt(restore(started), () => stopAndWait(cell, 0))
   }
 
@@ -397,8 +398,8 @@ export class SystemImpl implements RemoteSystem {
       this.background(
         Effect.annotateLogs(
           event._tag === "Failed"
-            ? Effect.logError("actor failed", event.cause)
-            : Effect.logWarning("actor crashed", event.cause),
+            ? ObservedLog.error("actor failed", event.cause)
+            : ObservedLog.warning("actor crashed", event.cause),
           { actor: event.address.path, life: event.life, outcome: event._tag }
         )
       )
@@ -433,7 +434,7 @@ export class SystemImpl implements RemoteSystem {
     const cell = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
     if (cell.terminated !== undefined) return Exit.succeed(cell.terminated) // it never changes again
     return Effect.suspend(() =>
-      cell.terminated !== undefined ? Effect.succeed(cell.terminated) : Callers.callback<Terminated>((resume) => {
+      cell.terminated !== undefined ? Effect.succeed(cell.terminated) : Microtask.callback<Terminated>((resume) => {
         // Effect may have run other fibers in between
         if (cell.terminated !== undefined) return resume(Effect.succeed(cell.terminated))
         const watcher = (terminated: Terminated) => resume(Effect.succeed(terminated))
@@ -462,11 +463,11 @@ export class SystemImpl implements RemoteSystem {
     return (within === undefined
       ? shielded(stopped)
       : inTime(this.inherited, `closing the actors of ${this.node}`, within, stopped)).pipe(
-        Effect.zipRight(Effect.suspend(() => {
+        Effect.andThen(Effect.suspend(() => {
           this.closing = true // `within` may have ended the wait for the messages
           return abandon(this.roots)
         })),
-        Effect.zipRight(Effect.suspend(() => {
+        Effect.andThen(Effect.suspend(() => {
           this.reportClose()
           return interruptAll(this.fibers)
         }))
@@ -476,7 +477,7 @@ export class SystemImpl implements RemoteSystem {
   private stopRoots(limit: number): Effect.Effect<void> {
     this.closing = true
     const began = this.now()
-    return Effect.zipRight(
+    return Effect.andThen(
       Effect.raceFirst(stopAll(this.roots, limit, () => false), Standstill.deadline(orderedMillis)),
       Effect.suspend(() => stopAll(this.roots, began + limit - this.now(), () => true))
     )

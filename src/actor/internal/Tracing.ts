@@ -8,7 +8,7 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Tracer from "effect/Tracer"
-import * as Spans from "../../edition/Spans.js"
+import * as Spans from "../../fibers/Spans.js"
 import type { Cell } from "./Cell.js"
 import { CellImpl } from "./CellImpl.js"
 import { Answered, type Ask, Delivery } from "./Envelope.js"

@@ -3,7 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
-import * as AsyncContext from "../../edition/AsyncContext.js"
+import * as AsyncContext from "../../fibers/AsyncContext.js"
 import type { Cell } from "./Cell.js"
 import { mayResume } from "./directives.js"
 import { type Ask, isAsked } from "./Envelope.js"
@@ -22,7 +22,7 @@ import {
 } from "./fiber.js"
 
 /** The actor of a fiber. Child fibers inherit it; `actorOf` tells them apart by comparing the fibers. */
-class CurrentActor extends Context.Tag("synod/actor/CurrentActor")<CurrentActor, Cell>() {}
+class CurrentActor extends Context.Service<CurrentActor, Cell>()("synod/actor/CurrentActor") {}
 
 /** Both editions of Effect keep them under this name. */
 const childrenOf = (fiber: AnyFiber): ReadonlyArray<AnyFiber> => [
@@ -49,7 +49,7 @@ const loop = (cell: Cell): Effect.Effect<void, unknown, unknown> =>
  * scheduler, which keeps a runner of 0.4 KB for each such fiber. The fiber is interruptible even if its spawner is not.
  */
 export const startFiber = (cell: Cell, begin: Effect.Effect<unknown, unknown, unknown> | undefined): void =>
-  startProgram(cell, begin === undefined ? loop(cell) : Effect.zipRight(begin, loop(cell)))
+  startProgram(cell, begin === undefined ? loop(cell) : Effect.andThen(begin, loop(cell)))
 
 const startProgram = (cell: Cell, given: Effect.Effect<unknown, unknown, unknown>): void => {
   const program = mayResume(cell.options.supervision) ? resumable(cell, given) : given
@@ -65,7 +65,7 @@ const resumable = (
   cell: Cell,
   program: Effect.Effect<unknown, unknown, unknown>
 ): Effect.Effect<unknown, unknown, unknown> =>
-  Effect.catchAllCause(program, (cause) => {
+  Effect.catchCause(program, (cause) => {
     const earlier = new Set(earlierChildren.get(cell.fiber!))
     const orphans = childrenOf(cell.fiber!).filter((child) => !earlier.has(child))
     const decide = () => cell.resumesAfter(cause) ? resumable(cell, loop(cell)) : Effect.failCause(cause)
@@ -119,7 +119,7 @@ export const supervise = (cell: Cell, effect: Effect.Effect<void>, onEnd: () => 
  */
 export const withActor = (
   cell: Cell,
-  scope: Scope.CloseableScope,
+  scope: Scope.Closeable,
   effect: Effect.Effect<unknown, unknown, unknown>
 ): Effect.Effect<unknown, unknown, unknown> =>
   withFiber((fiber) => {

@@ -1,33 +1,39 @@
 /** The private parts of Effect that Synod uses, and the kinds of their values. `null` is a part that is not in use. */
 import * as Effect from "effect/Effect"
-import * as Scope from "effect/Scope"
 
-export { getCurrentVersion } from "effect/ModuleVersion"
+export { getCurrentVersion } from "effect/Version"
 
 /** The versions of Effect that the tests run with; the same range as in `peerDependencies`. */
-export const supportedRange = "~3.22.4"
+export const supportedRange = "^4.2.1"
 
-export const installCommand = `npm install "effect@${supportedRange}"`
+/** Any other minor version must pass the check of `untestedEffect.e4.ts`. */
+export const testedMinor = "4.2"
+
+/** Each package of Effect needs at least its own version of `effect`, so they go back together. */
+export const installCommand = `npm install --save-exact effect@${testedMinor} @effect/platform-node@${testedMinor} ` +
+  `@effect/sql-pg@${testedMinor}`
 
 /** The parts of a running fiber. */
 export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
-  start: ["function"],
-  resume: ["function"],
-  setFiberRef: ["function"],
-  setFiberRefs: ["function"],
-  isInterrupted: ["function"],
-  currentContext: ["object"],
-  currentScheduler: ["object"],
-  currentSupervisor: ["object"],
-  _queue: ["array"],
+  evaluate: ["function"],
+  runLoop: ["function"],
+  yieldNow: ["function"],
+  interruptible: ["boolean"],
+  _stack: ["array"],
+  _asyncContext: ["undefined", "object"],
   _running: ["boolean"],
-  _fiberRefs: ["object"],
-  _asyncInterruptor: ["null", "function"],
-  _observers: ["array"],
-  _stack: ["array"]
+  _deferredInterrupt: ["boolean"],
+  _interruptedCause: ["undefined", "object"]
 }
 
-/** The parts of the programs that `fiber.ts` builds or runs by hand. */
-export const programParts: Readonly<Record<string, ReadonlyArray<string>>> = { effect_instruction_i0: ["function"] }
+/** The parts of the programs that `shortPath.e4.ts` runs by hand. */
+export const programParts: Readonly<Record<string, ReadonlyArray<string>>> = {
+  "~effect/Effect/identifier": ["string"],
+  "~effect/Effect/evaluate": ["function"],
+  "~effect/Effect/args": ["object"],
+  "~effect/Effect/successCont": ["function"]
+}
 
-export const programs = (): ReadonlyArray<object> => [Effect.sync(() => undefined), Scope.make()]
+const first = Effect.sync(() => undefined)
+
+export const programs = (): ReadonlyArray<object> => [Effect.as(first, 0), Effect.flatMap(first, Effect.succeed)]

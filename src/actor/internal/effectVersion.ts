@@ -24,5 +24,5 @@ export const assertSupported = (fiber: object, programs: ReadonlyArray<object>):
 /** Checks the installed version. */
 export const assertInstalled = (): void =>
   Effect.runSync(
-    Effect.withFiberRuntime((fiber) => Effect.sync(() => assertSupported(fiber, programs())))
+    Effect.withFiber((fiber) => Effect.sync(() => assertSupported(fiber, programs())))
   )

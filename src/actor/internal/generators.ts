@@ -3,6 +3,7 @@
  * message, and V8 gives each such function a prototype of its own. That costs several times as much as the rest of a message.
  */
 import * as Effect from "effect/Effect"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import type { Program } from "../declare/internal/generators.js"
 import { running } from "./fiber.js"
 
@@ -38,5 +39,5 @@ export const asState = (generator: unknown, before: unknown, tag: string): Effec
   const text =
     `the handler of ${tag} has returned a generator, which is now the state of its actor. If it should run ` +
     "instead, make the handler a generator function that ends with `return yield* ...`"
-  return Effect.as(Effect.logWarning(text), generator)
+  return Effect.as(ObservedLog.warning(text), generator)
 }

@@ -5,7 +5,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Fibers from "../../edition/Fibers.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { askOf, onLeave } from "./actorFiber.js"
 import { askerGone } from "./DeclaredFailures.js"
 import { type AnyFiber, ended, interrupt } from "./fiber.js"
@@ -15,25 +15,25 @@ import { type AnyFiber, ended, interrupt } from "./fiber.js"
  * dies with `askerGone`.
  */
 export const whileAsked = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.withFiberRuntime<A, E, R>((fiber) => {
+  Effect.withFiber<A, E, R>((fiber) => {
     const ask = askOf(fiber as AnyFiber)
     if (ask === undefined || ask.answered) return effect // the message was told, or the request already has its answer
     if (!ask.isWanted()) return Effect.die(askerGone)
     return Effect.uninterruptibleMask((restore) =>
-      Effect.flatMap(Effect.fork(restore(effect)), (child) => {
+      Effect.flatMap(Microtask.forkChild(restore(effect)), (child) => {
         let left = false
         onLeave(ask, () => {
           left = true
           interrupt(child)
         })
         const end = Effect.onInterrupt(
-          restore(Fibers.exitOf(child)),
-          () => Effect.zipRight(Effect.sync(() => interrupt(child)), ended(child))
+          restore(Microtask.awaitFiber(child)),
+          () => Effect.andThen(Effect.sync(() => interrupt(child)), ended(child))
         )
         return Effect.flatMap(end, (exit) =>
-          left && Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)
+          left && Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)
             ? Effect.die(askerGone)
-            : Effect.zipRight(Fibers.inheritAll(child), exit))
+            : Effect.andThen(Effect.void, exit))
       })
     )
   })

@@ -3,12 +3,12 @@
  *
  * @internal
  */
-import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
-import * as Requests from "../../edition/Requests.js"
+import * as Requests from "../../fibers/Requests.js"
+import { settlingClock } from "../../fibers/testClock.js"
 import { Dispatcher } from "../Dispatcher.js"
 import { waitingIn } from "./Capacity.js"
 import type { Cell } from "./Cell.js"
@@ -31,12 +31,12 @@ export interface LocalOptions {
    * How long closing the layer waits for the handlers of all actors. No actor gets more than its own `shutdown`.
    * Defaults to the longest `shutdown` of the top-level actors.
    */
-  readonly shutdown?: Duration.DurationInput | undefined
+  readonly shutdown?: Duration.Input | undefined
   /**
    * Limits the time for closing the layer, finalizers included. After it, the remaining actors are interrupted and
    * abandoned with a warning, and asks to them fail. Defaults to the sum of the actors' own deadlines.
    */
-  readonly within?: Duration.DurationInput | undefined
+  readonly within?: Duration.Input | undefined
   /**
    * Whether messages propagate trace spans. The handler of a message that was sent inside a sampled span runs in a
    * child span, and so do the handlers of the messages that it sends. Other messages create no span, but an unsampled
@@ -49,10 +49,10 @@ export interface LocalOptions {
 export const makeLocal = (options: LocalOptions): Effect.Effect<ActorSystemService, never, Scope.Scope> => {
   const node = NodeId.make(options.node ?? "local")
   return Effect.gen(function*() {
-    const clock = yield* Clock.clockWith(Effect.succeed)
+    const clock = yield* settlingClock
     const turns = yield* Dispatcher
-    const refs = Requests.strip(yield* Effect.getFiberRefs)
-    const fibers = yield* Effect.withFiberRuntime<FiberClass>((fiber) => Effect.succeed(fiberClass(fiber as AnyFiber)))
+    const refs = Requests.strip(yield* Effect.context<never>())
+    const fibers = yield* Effect.withFiber<FiberClass>((fiber) => Effect.succeed(fiberClass(fiber as AnyFiber)))
     const system = new SystemImpl(node, clock, refs, fibers, turns, options.tracing === true)
     const shutdown = options.shutdown === undefined ? undefined : millisOf(options.shutdown, 0)
     const within = options.within === undefined ? undefined : millisOf(options.within, 0)

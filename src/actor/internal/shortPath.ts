@@ -1,61 +1,51 @@
-/**
- * Runs the synchronous steps of a handler's Effect while the actor's fiber stays parked. Entering and parking the fiber
- * cost several times as much as a handler that only tells (`synod bench actor --case effectful`).
- *
- * The steps use the stack and the services of the fiber, and see it as the current one. So the fiber can take over at
- * any step. It does so at a failure, a wait, an interruption, and any operation that this file does not know.
- * `test/actor/ShortPath.slow.test.ts` compares the two ways.
- */
-import * as Context from "effect/Context"
-import * as DefaultServices from "effect/DefaultServices"
+/** `shortPath.ts` for Effect 4, whose operations evaluate themselves. */
 import * as Effect from "effect/Effect"
-import * as Tracer from "effect/Tracer"
-import { type YieldWrap, yieldWrapGet } from "effect/Utils"
+import type * as Exit from "effect/Exit"
+import type { InternalFiber } from "../../fibers/resumption.js"
 import type { Cell } from "./Cell.js"
-import { type AnyFiber, isObserved, isSupervised, runNow, serviceOf } from "./fiber.js"
+import { type AnyFiber, isObserved, runNow } from "./fiber.js"
 import type { Tagged } from "./types.js"
 
 type Program = Effect.Effect<unknown, unknown, unknown>
 
-/** The operations that wait on the stack for the result of another. */
-type Frame =
-  | { _op: "OnSuccess"; effect_instruction_i0: Operation; effect_instruction_i1: (value: unknown) => Operation }
-  | { _op: "OnFailure"; effect_instruction_i0: Operation }
-  | { _op: "Iterator"; effect_instruction_i0: Iterator<YieldWrap<Operation>, unknown, unknown> }
+interface Operation {
+  readonly "~effect/Effect/identifier": string
+  readonly "~effect/Effect/evaluate": (fiber: AnyFiber) => Operation
+}
 
-type Operation =
-  | Frame
-  | { _op: "Success"; effect_instruction_i0: unknown }
-  | { _op: "Sync"; effect_instruction_i0: () => unknown }
-  | { _op: "Commit"; commit: () => Operation }
-  | Context.Tag<unknown, unknown>
+/** An operation that continues after another one. */
+interface Continuation extends Operation {
+  readonly "~effect/Effect/args": unknown
+  readonly "~effect/Effect/successCont": (value: undefined) => Operation
+}
 
-interface ParkedFiber extends AnyFiber {
-  readonly _stack: Array<Frame>
-  /** The signals that the fiber has not yet seen, such as an interruption. */
-  readonly _queue: ReadonlyArray<unknown>
-  /** While it is true, a signal does not schedule the fiber. */
-  _running: boolean
-  /** Null after an interruption. */
-  readonly _asyncInterruptor: unknown
+interface ParkedFiber extends InternalFiber {
+  readonly _stack: Array<unknown>
+  /** Restores the stores of `AsyncLocalStorage` with which the fiber was parked. */
+  readonly _asyncContext:
+    | { runInAsyncScope(run: typeof advance, self: undefined, ...given: Parameters<typeof advance>): unknown }
+    | undefined
 }
 
 /** The fiber runs the rest of a longer Effect, because it can yield to other fibers. */
 const maxSteps = 64
 
-const defaultTracer = Context.get(DefaultServices.liveServices, Tracer.Tracer)
-
-const globals = globalThis as { "effect/FiberCurrent"?: unknown }
+const globals = globalThis as { "~effect/Fiber/currentFiber"?: unknown }
 
 const settled = Symbol()
 
-/** A fiber that starts with null does nothing. One that meets null reports it. */
-const invalid = Effect.suspend(() => null as never)
+/** A frame that passes a value on. An operation calls the next frame itself, and must not reach the actor's loop. */
+const boundary = Effect.flatMap(Effect.void, Effect.succeed)
 
-/** A simulation takes this path in the turns that it does not cut short. */
+const continuationOf = (effect: Program) => (effect as unknown as Continuation)["~effect/Effect/successCont"]
+
+/** These continuations only return the next operation, so they need no frame. */
+const [ofAs, ofFlatMap] = [continuationOf(Effect.as(Effect.void, 0)), continuationOf(boundary)]
+
+/** A simulation is the Supervisor of its fibers, unless the program has another. */
 const hasWholeTurn = (fiber: AnyFiber): boolean =>
-  !isSupervised(fiber) &&
-  (fiber.currentScheduler as { hasWholeTurn?: (fiber: AnyFiber) => boolean }).hasWholeTurn?.(fiber) === true
+  (fiber.cache.supervisor as { hasWholeTurn?: (fiber: AnyFiber) => boolean } | undefined)?.hasWholeTurn?.(fiber) ===
+  true
 
 /**
  * Runs an effect for a parked fiber. Returns true if `cell` has got the result and the fiber is still parked.
@@ -64,105 +54,89 @@ const hasWholeTurn = (fiber: AnyFiber): boolean =>
 export const runShort = (fiber: AnyFiber, effect: Program, cell: Cell): boolean => {
   const parked = fiber as ParkedFiber // `effectVersion.ts` checks these parts
   let rest: unknown = effect
-  const isParked = parked._running === false && parked._asyncInterruptor !== null
-  if (isParked && fiber.currentTracer === defaultTracer && (!isObserved(fiber) || hasWholeTurn(fiber))) {
-    const outer = globals["effect/FiberCurrent"]
-    globals["effect/FiberCurrent"] = fiber
-    parked._running = true
+  if (
+    parked._asyncContext !== undefined && fiber.cache.tracerContext === undefined &&
+    (!isObserved(fiber) || hasWholeTurn(fiber))
+  ) {
+    const outer = globals["~effect/Fiber/currentFiber"]
+    globals["~effect/Fiber/currentFiber"] = fiber
+    parked._running = true // so that Effect only notes an interruption
     try {
-      rest = advance(parked, rest as Operation, cell)
+      rest = parked._asyncContext.runInAsyncScope(advance, undefined, parked, rest as Operation, cell)
     } catch (defect) {
-      rest = throwing(defect)
+      rest = Effect.die(defect)
     }
     parked._running = false
-    globals["effect/FiberCurrent"] = outer
+    globals["~effect/Fiber/currentFiber"] = outer
     if (rest === settled) return true
   }
-  runNow(fiber, rest === null ? invalid : rest as Program)
+  runNow(fiber, rest as Program)
   return false
 }
 
-/** Returns `settled`, or the operation with which the fiber continues. */
+/** Most handlers tell and return a state. They need no frame, and a store into the long-lived stack is slow. */
 const advance = (fiber: ParkedFiber, first: Operation, cell: Cell): unknown => {
+  let operation = first
+  for (let steps = 0; steps < maxSteps && fiber._interruptedCause === undefined; steps++) {
+    const kind = operation?.["~effect/Effect/identifier"]
+    if (kind === "Success") return settle(fiber, operation, cell)
+    if (kind !== "OnSuccess") break
+    const frame = operation as Continuation
+    const [tell, next] = [frame["~effect/Effect/args"], frame["~effect/Effect/successCont"]]
+    if (!(tell instanceof Tell) || (next !== ofAs && next !== ofFlatMap)) break
+    const wait = tell.offer()
+    operation = wait === undefined
+      ? next.call(frame, undefined)
+      : Effect.flatMap(wait, () => next.call(frame, undefined) as never) as unknown as Operation
+  }
+  return advanceOnStack(fiber, operation, cell)
+}
+
+const settle = (fiber: ParkedFiber, success: Operation, cell: Cell): unknown => {
+  cell.settle((success as unknown as Exit.Success<unknown>).value)
+  return fiber._deferredInterrupt ? cell.next() : settled
+}
+
+const advanceOnStack = (fiber: ParkedFiber, first: Operation, cell: Cell): unknown => {
   const stack = fiber._stack
   const base = stack.length
+  stack.push(boundary)
   let operation = first
-  for (let steps = 0; steps < maxSteps && fiber._queue.length === 0; steps++) {
-    let value: unknown
-    switch (operation?._op) {
-      case "OnSuccess": {
-        const inner: Operation = operation.effect_instruction_i0
-        // most tells need no frame, and a store into the long-lived stack is slow
-        const rest: unknown = inner instanceof Tell ? inner.commit() : inner
-        if (rest === Effect.void) operation = operation.effect_instruction_i1(undefined)
-        else {
-          stack.push(operation)
-          operation = rest as Operation
-        }
-        continue
-      }
-      case "OnFailure":
-        stack.push(operation)
-        operation = operation.effect_instruction_i0
-        continue
-      case "Commit":
-        operation = operation.commit()
-        continue
-      case "Success":
-        value = operation.effect_instruction_i0
-        break
-      case "Sync":
-        value = operation.effect_instruction_i0()
-        break
-      case "Iterator":
-        stack.push(operation)
-        break
-      case "Tag":
-        value = serviceOf(fiber, operation)
-        if (value === undefined) return operation
-        break
-      default:
-        return operation
-    }
-    for (;;) {
-      if (stack.length === base) {
-        cell.settle(value)
-        return fiber._queue.length === 0 ? settled : cell.next()
-      }
-      const frame = stack.pop()!
-      if (frame._op === "OnSuccess") {
-        operation = frame.effect_instruction_i1(value)
-        break
-      }
-      if (frame._op === "OnFailure") continue
-      const next = frame.effect_instruction_i0.next(value)
-      if (next.done === true) {
-        value = next.value
-        if (fiber._queue.length > 0) return Effect.succeed(value)
-        continue
-      }
-      stack.push(frame)
-      operation = yieldWrapGet(next.value)
-      break
-    }
+  for (let steps = 0; steps < maxSteps && fiber._interruptedCause === undefined && isSynchronous(operation); steps++) {
+    operation = operation["~effect/Effect/evaluate"](fiber)
+    if (stack.length <= base) return settle(fiber, operation, cell) // `boundary` has returned a success
   }
   return operation
 }
 
-/** The fiber decides which cause an exception has. */
-const throwing = (defect: unknown): Program =>
-  Effect.sync(() => {
-    throw defect
-  })
+const isSynchronous = (operation: Operation | undefined): boolean => {
+  switch (operation?.["~effect/Effect/identifier"]) {
+    case "OnSuccess":
+    case "Suspend":
+    case "Success":
+    case "Iterator":
+    case "Service":
+    case "Sync":
+    case "OnFailure":
+      return true
+    default:
+      return false
+  }
+}
 
-/** One small object for a tell. `Effect.suspend` would allocate a larger one and a closure. */
+/** One small object for a tell. `Effect.suspend` would allocate a closure too. */
 class Tell {
   constructor(private readonly cell: Cell, private readonly message: Tagged) {}
 
-  commit(): Effect.Effect<void> {
-    return this.cell.offer(this.message) ?? Effect.void
+  /** Returns the wait for room if the mailbox is full. */
+  offer(): Effect.Effect<void> | undefined {
+    return this.cell.offer(this.message)
+  }
+
+  "~effect/Effect/evaluate"(): Effect.Effect<void> {
+    return this.offer() ?? Effect.void
   }
 }
-Object.setPrototypeOf(Tell.prototype, Effect.suspend(() => Effect.void))
+Object.setPrototypeOf(Tell.prototype, Object.getPrototypeOf(Effect.suspend(() => Effect.void)))
 
 export const telling = (cell: Cell, message: Tagged) => new Tell(cell, message) as unknown as Effect.Effect<void>

@@ -1,7 +1,7 @@
 /** An actor as a Sink. */
 import * as Effect from "effect/Effect"
 import * as Sink from "effect/Sink"
-import * as Fibers from "../../edition/Fibers.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { ActorTerminated } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
 import type { Cell } from "./Cell.js"
@@ -10,12 +10,12 @@ import { systemOf } from "./SystemImpl.js"
 import type { Tagged } from "./types.js"
 
 export const sinkOf = (cell: Cell): Sink.Sink<void, Tagged, never, ActorTerminated> =>
-  Sink.unwrapScoped(Effect.gen(function*() {
+  Sink.unwrap(Effect.gen(function*() {
     const system = systemOf(cell)
-    const end = yield* Effect.forkScoped(Effect.interruptible(system.await(cell)))
+    const end = yield* Microtask.forkScoped(Effect.interruptible(system.await(cell)))
     const fail = (reason: Reason) => Effect.fail(new ActorTerminated({ address: cell.address, reason }))
     const check = () => {
-      const exit = Fibers.poll(end)
+      const exit = end.pollUnsafe()
       if (exit?._tag === "Success") return fail(exit.value.reason)
       return cell.accepting === false ? fail(cell.terminated?.reason ?? { _tag: "Stopped" }) : undefined
     }

@@ -1,6 +1,8 @@
 /** What keeps a clean stop from losing messages silently: the wait of a closing system, and the count of the rest. */
 import * as Effect from "effect/Effect"
-import * as Standstill from "../../edition/time/Standstill.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
+import * as Standstill from "../../time/Standstill.js"
 import type { Cell, System } from "./Cell.js"
 import type { Children } from "./Children.js"
 import { Note } from "./Envelope.js"
@@ -38,10 +40,10 @@ export const settle = (system: System, roots: Children<Cell>, limit: number): Ef
     const busy = number > maxRounds ? [] : findBusy(roots, limit, []).filter(({ millis }) => millis > passed)
     if (busy.length === 0) return undefined
 
-    const caughtUp = Effect.unsafeMakeLatch()
+    const caughtUp = new Microtask.Latch()
     let behind = busy.length
     const onMarker = (): void => {
-      if (--behind === 0) caughtUp.unsafeOpen()
+      if (--behind === 0) caughtUp.openUnsafe()
     }
     for (const { cell } of busy) cell.note(new Note(() => undefined, onMarker))
 
@@ -90,7 +92,7 @@ export class Drops {
   }
 
   warning(stop: string): Effect.Effect<void> {
-    return Effect.logWarning(
+    return ObservedLog.warning(
       `${stop} has dropped ${this.count} ${this.count === 1 ? "message" : "messages"}, first at ${this.first}. ` +
         "To handle them, pass a longer `shutdown` to `spawn`, and stop their senders first. `self.stop()` handles them only with " +
         `drain: "process". To drop them on purpose, spawn with drain: "dead-letter"`

@@ -16,10 +16,12 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import * as Stream from "effect/Stream"
-import { untyped } from "../../edition/Schemas.js"
-import { sleep } from "../../edition/time/Durations.js"
+import type * as Stream from "effect/Stream"
+import * as Microtask from "../../fibers/Microtask.js"
 import * as Codec from "../../network/Codec.js"
+import { untyped } from "../../network/codec/tree/Schemas.js"
+import * as OldStream from "../../old/Stream.js"
+import { sleep } from "../../time/Durations.js"
 import { ActorTerminated, AskTimeout } from "../ActorError.js"
 import type { Reason, Terminated } from "../DeathWatch.js"
 import { makeClass } from "../declare/internal/messageClass.js"
@@ -71,8 +73,8 @@ const leave: Tagged = { _tag: "synod/Leave" }
 export const makeStreamClass = (
   tag: string,
   fields: Schema.Struct.Fields,
-  element: Schema.Schema.Any,
-  failure: Schema.Schema.All
+  element: Schema.Top,
+  failure: Schema.Top
 ): unknown => {
   const success = Schema.Struct({ elements: Schema.Array(element), isLast: Schema.Boolean })
   const Pull = makeClass("synod/Pull", { reader: RefFromSelf, batch: Schema.Int }, { success, failure })
@@ -115,7 +117,7 @@ const sourceOf = (protocol: Protocol, stream: Stream.Stream<unknown, unknown>) =
 
 class Source {
   private readonly unsent = new Ring<{ readonly element: unknown }>()
-  private readonly hasRoom = Effect.unsafeMakeLatch()
+  private readonly hasRoom = new Microtask.Latch()
   private end: Exit.Exit<void, unknown> | undefined = undefined
   /** The last Pull, and its answer when there is one. */
   private pull: Pull | undefined = undefined
@@ -139,7 +141,7 @@ class Source {
     if (before !== undefined) return Effect.void
     self.timers.cancel("unread")
     self.watch(pull.reader, () => leave)
-    return Effect.forkScoped(Effect.map(Effect.exit(Stream.runForEachChunk(this.stream, this.add)), (end) => {
+    return Microtask.forkScoped(Effect.map(Effect.exit(OldStream.runForEachChunk(this.stream, this.add)), (end) => {
       if (!isAccepting(self.ref)) return // the stop of the source interrupted the stream
       this.end = end
       this.serve()
@@ -154,8 +156,8 @@ class Source {
   private readonly add = (chunk: Chunk.Chunk<unknown>): Effect.Effect<void> =>
     Effect.suspend(() => {
       for (const element of chunk) this.unsent.push({ element })
-      if (this.unsent.length >= maxAhead) this.hasRoom.unsafeClose()
-      else this.hasRoom.unsafeOpen()
+      if (this.unsent.length >= maxAhead) this.hasRoom.closeUnsafe()
+      else this.hasRoom.openUnsafe()
       this.serve()
       return this.hasRoom.await
     })
@@ -171,7 +173,7 @@ class Source {
       if (bytes > maxBatchBytes && elements.length > 0) break
       elements.push(unsent.shift()!.element)
     }
-    if (unsent.length < maxAhead) this.hasRoom.unsafeOpen()
+    if (unsent.length < maxAhead) this.hasRoom.openUnsafe()
     this.answer = elements.length === 0 && end?._tag === "Failure"
       ? Exit.failCause(end.cause)
       : Exit.succeed({ elements, isLast: unsent.length === 0 && end?._tag === "Success" })
@@ -206,7 +208,7 @@ export const read = (actor: Cell, request: Tagged, source: Cell): Stream.Stream<
     Effect.suspend(() => {
       if (ended !== undefined) return Effect.fail(errorOf(ended))
       return source instanceof RemoteRef && source.isInterrupted
-        ? Effect.zipRight(sleep(interruptedMillis), pull(reader, batch))
+        ? Effect.andThen(sleep(interruptedMillis), pull(reader, batch))
         : askForBatch(reader, batch)
     })
   const askForBatch = (reader: ActorRef<never>, batch: number): Effect.Effect<Batch, unknown> =>
@@ -217,16 +219,16 @@ export const read = (actor: Cell, request: Tagged, source: Cell): Stream.Stream<
       )
     ) as Effect.Effect<Batch, unknown> // the answer of a Pull
   const isSource = (error: AskTimeout | ActorTerminated) => error.address.incarnation === source.address.incarnation
-  return Stream.flatMap(
-    Stream.acquireRelease(Effect.zipLeft(start, watch), (ref) => Effect.map(unwatch, () => stop(ref as Cell, 0))),
+  return OldStream.flatMap(
+    OldStream.acquireRelease(Effect.tap(start, watch), (ref) => Effect.map(unwatch, () => stop(ref as Cell, 0))),
     (ref) =>
-      Stream.paginateChunkEffect(
+      OldStream.paginateChunkEffect(
         0,
         (batch) =>
           Effect.map(
             pull(ref, batch),
             ({ elements, isLast }) =>
-              [Chunk.unsafeFromArray(elements), isLast ? Option.none() : Option.some(batch + 1)] as const
+              [Chunk.fromArrayUnsafe(elements), isLast ? Option.none() : Option.some(batch + 1)] as const
           )
       )
   )

@@ -94,14 +94,14 @@ export type Verdict = "enqueued" | "dropped" | "terminated"
  */
 export interface Timers<in M> {
   /** Sends `message` to the actor once, after `delay`. Replaces the timer with the same key. */
-  readonly once: (key: string, delay: Duration.DurationInput, message: M) => void
+  readonly once: (key: string, delay: Duration.Input, message: M) => void
   /**
    * Sends `message` to the actor repeatedly. A duration is a fixed delay. Each delay begins after the previous message
    * was handled, so these messages do not accumulate. Replaces the timer with the same key.
    */
   readonly every: (
     key: string,
-    schedule: Duration.DurationInput | Schedule.Schedule<unknown>,
+    schedule: Duration.Input | Schedule.Schedule<unknown>,
     message: M
   ) => void
   readonly cancel: (key: string) => void
@@ -210,7 +210,7 @@ export interface ChildSpec<Id extends string, M, E, R> {
    */
   readonly significant?: boolean | undefined
   /** How long a stop waits for the child's handler before it interrupts it. Defaults to 5 seconds. */
-  readonly shutdown?: Duration.DurationInput | undefined
+  readonly shutdown?: Duration.Input | undefined
   /** Defaults to 1,024 messages. Then the sender waits. */
   readonly mailbox?: Mailbox | undefined
   /** Whether a stop lets the child handle its mailbox first, as in `SpawnOptions`. By default it does. */
@@ -238,7 +238,7 @@ export interface Group<Children extends ReadonlyArray<ChildSpec<string, never, u
   readonly children: Children
   readonly autoShutdown: AutoShutdown
   /** How long a stop waits for the handlers of all children together. Defaults to 5 seconds. */
-  readonly shutdown?: Duration.DurationInput | undefined
+  readonly shutdown?: Duration.Input | undefined
   readonly intensity: number
   readonly periodMillis: number
   readonly backoff: Backoff | undefined
@@ -312,7 +312,7 @@ export interface SpawnOptions {
    * How long a stop waits for the handlers before it interrupts them. The finalizers then have the same time
    * before the stop continues without them. Defaults to 5 seconds.
    */
-  readonly shutdown?: Duration.DurationInput | undefined
+  readonly shutdown?: Duration.Input | undefined
 }
 
 /**
@@ -334,7 +334,7 @@ export interface ActorSystemService {
   /** Stops an actor and waits until it has terminated. Repeated calls have no further effect. */
   readonly stop: (
     ref: ActorRef<never>,
-    options?: { readonly within?: Duration.DurationInput | undefined }
+    options?: { readonly within?: Duration.Input | undefined }
   ) => Effect.Effect<void>
   /** Waits until an actor has terminated, and returns the notification. */
   readonly await: (ref: ActorRef<never>) => Effect.Effect<Terminated>
@@ -378,7 +378,7 @@ export interface GroupRef<Children extends ReadonlyArray<ChildSpec<string, never
  * @since 0.1.0
  * @category tags
  */
-export class ActorSystem extends Context.Tag("synod/ActorSystem")<ActorSystem, ActorSystemService>() {}
+export class ActorSystem extends Context.Service<ActorSystem, ActorSystemService>()("synod/ActorSystem") {}
 
 /**
  * A start, restart, resumption or termination of an actor. Each crash gives exactly one event with a cause, and one log

@@ -4,7 +4,8 @@
  * because nothing shows at once whether it awaits a fiber that it has forked.
  */
 import * as Effect from "effect/Effect"
-import * as Callers from "../../edition/Callers.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { AskCycle } from "../ActorError.js"
 import type { Address } from "../DeathWatch.js"
 import { actorOf, ownerOf } from "./actorFiber.js"
@@ -51,7 +52,7 @@ export const tellWhenRoom = (cell: Cell, message: Tagged): Effect.Effect<void> =
   if (fiber !== undefined && from === undefined && ownerOf(fiber) === cell && !unawaited.has(fiber)) {
     return tellFromFork(cell, message, fiber)
   }
-  return Callers.callback<void>((resume) => {
+  return Microtask.callback<void>((resume) => {
     if (from !== undefined) admitSenders(from)
     // there may be room by now: Effect may have run other fibers in between
     if (from !== undefined && cell.accepting && cell.mailbox.length >= cell.bound) {
@@ -83,7 +84,7 @@ const forkPatienceMillis = 3_000
 
 /** A handler may await the fibers that it forks, as in a concurrent `Effect.forEach`. Only a stuck actor shows that. */
 const tellFromFork = (cell: Cell, message: Tagged, fiber: AnyFiber): Effect.Effect<void> =>
-  Callers.callback<void>((resume) => {
+  Microtask.callback<void>((resume) => {
     const { current, more } = cell
     const mayExceed = () => cell.accepting && cell.status === BUSY && roomOf(cell) > -maxExcess
     if (more.awaitsForks && mayExceed()) return resume(exceed(cell, message))
@@ -165,7 +166,7 @@ const warned = new WeakSet<Cell>()
 const warnOfOverflow = (cell: Cell, message: Tagged): Effect.Effect<void> => {
   if (warned.has(cell)) return Effect.void
   warned.add(cell)
-  return Effect.logWarning(`${cell.path} may be waiting for itself: ${overflowOf(cell, message)}`)
+  return ObservedLog.warning(`${cell.path} may be waiting for itself: ${overflowOf(cell, message)}`)
 }
 
 const overflowOf = ({ options }: Cell, { _tag }: Tagged): string =>

@@ -1,15 +1,14 @@
 /** The commands of `synod`, and how a run of one ends. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import type * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
+import * as References from "effect/References"
+import * as Result from "effect/Result"
 import process from "node:process"
 import { reasonOf } from "../../cluster/input/systemErrors.js"
 import { version } from "../../core/internal/version.js"
-import * as Sides from "../../edition/Sides.js"
 import { BadInput, CheckFailed, Undecided } from "../Errors.js"
 import { loggerLayer, oneLine, printLine } from "../Output.js"
 import type { Command } from "./arguments/command.js"
@@ -44,9 +43,9 @@ const withModels = async (
 }
 
 const orThrow = async <A, E>(effect: Effect.Effect<A, E>): Promise<A> => {
-  const result = await Effect.runPromise(Effect.either(effect))
-  if (Either.isLeft(result)) throw Sides.left(result)
-  return Sides.right(result)
+  const result = await Effect.runPromise(Effect.result(effect))
+  if (Result.isFailure(result)) throw result.failure
+  return result.success
 }
 
 /** Each command is loaded on request, because loading all of them takes longer than many commands run. */
@@ -119,14 +118,14 @@ const asks = (words: ReadonlyArray<string>, ...flags: ReadonlyArray<string>): bo
 }
 
 const levels: { readonly [word: string]: LogLevel.LogLevel } = {
-  all: LogLevel.All,
-  trace: LogLevel.Trace,
-  debug: LogLevel.Debug,
-  info: LogLevel.Info,
-  warning: LogLevel.Warning,
-  error: LogLevel.Error,
-  fatal: LogLevel.Fatal,
-  none: LogLevel.None
+  all: "All",
+  trace: "Trace",
+  debug: "Debug",
+  info: "Info",
+  warning: "Warn",
+  error: "Error",
+  fatal: "Fatal",
+  none: "None"
 }
 
 /** Runs a command with the options of every command, which may come before its name. */
@@ -142,19 +141,19 @@ const runNamed = (
       return printLine(ofCommand(command, chooser, chosen))
     }
     const given = sorted(name, command.described, words)
-    const read = Either.flatMap(given, command.read)
-    if (Either.isRight(given) && Sides.right(given).options.get("version")?.[0] === "true") return printLine(version)
-    if (Either.isLeft(read)) {
+    const read = Result.flatMap(given, command.read)
+    if (Result.isSuccess(given) && given.success.options.get("version")?.[0] === "true") return printLine(version)
+    if (Result.isFailure(read)) {
       return whole === undefined
-        ? yield* new BadInput({ message: Sides.left(read).line })
+        ? yield* new BadInput({ message: read.failure.line })
         : yield* runNamed(name, words, yield* Effect.promise(whole))
     }
-    const [wanted] = Either.getOrThrow(given).options.get("log-level") ?? []
-    if (wanted === undefined) return yield* Sides.right(read)
+    const [wanted] = Result.getOrThrow(given).options.get("log-level") ?? []
+    if (wanted === undefined) return yield* read.success
     const level = levels[wanted.toLowerCase()]
     return level === undefined
       ? yield* new BadInput({ message: `--log-level is one of ${Object.keys(levels).join(", ")}; got ${wanted}` })
-      : yield* Logger.withMinimumLogLevel(Sides.right(read), level)
+      : yield* Effect.provideService(read.success, References.MinimumLogLevel, level)
   })
 
 const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unknown> =>
@@ -178,7 +177,7 @@ const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unk
 /** Returns the exit status of a run, and the line that explains it. */
 const verdict = (exit: Exit.Exit<void, unknown>): { readonly status: number; readonly line?: string } => {
   if (Exit.isSuccess(exit)) return { status: 0 }
-  const failure = Cause.failureOption(exit.cause)
+  const failure = Cause.findErrorOption(exit.cause)
   if (Option.isNone(failure)) {
     const defect = Cause.squash(exit.cause)
     const missing = missingPackageIn(defect)

@@ -6,7 +6,7 @@
  * mean `info`: the request may have been executed, or may still be. A failed read never has an effect.
  */
 import * as Schema from "effect/Schema"
-import { describe, status, withMessage, withOnlyMessage } from "../../edition/Annotations.js"
+import { describe, status, withMessage, withOnlyMessage } from "./Annotations.js"
 import { batches, elections, keys, locks } from "./groups.js"
 import { backups, members } from "./operations.js"
 import type { Group } from "./terms.js"
@@ -60,7 +60,7 @@ const Size = Schema.Struct({ bytes: Schema.Number, limit: Schema.Number })
 export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
   node: Schema.String,
   algorithm: Schema.String,
-  role: Schema.Literal("leader", "candidate", "follower", "restarting", "stopped"),
+  role: Schema.Literals(["leader", "candidate", "follower", "restarting", "stopped"]),
   term: Schema.Number,
   leader: Schema.NullOr(Schema.String),
   commitIndex: Schema.Number,
@@ -102,7 +102,7 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
   ),
   members: Schema.Array(Schema.Struct({
     node: Schema.String,
-    role: Schema.Literal("voter", "learner", "leaving"),
+    role: Schema.Literals(["voter", "learner", "leaving"]),
     protocol: describe(Schema.optional(Schema.Number), {
       description: "the version of the network protocol that the member speaks"
     }),
@@ -132,7 +132,7 @@ export class Healthy extends Schema.Class<Healthy>("Healthy")({
 export class Unhealthy extends Schema.TaggedError<Unhealthy>()(
   "Unhealthy",
   {
-    status: Schema.Literal("no leader", "restarting", "stopped", "draining"),
+    status: Schema.Literals(["no leader", "restarting", "stopped", "draining"]),
     node: Schema.String,
     problem: describe(Schema.optional(Schema.String), { description: "the reason, as text for people" })
   },

@@ -14,23 +14,23 @@ export const maxAnswerBytes = 16_777_216
 /** The reason of an operation that was not executed because the answer had no room for the value that it reads. */
 export const answerFull = "AnswerFull"
 
-const { Boolean, NullOr, String, Struct, TaggedStruct, Union, optional } = Schema
+const { Boolean, NullOr, String, Struct, TaggedStruct, optional } = Schema
 
 /** An operation of a batch. `expected` is null for an absent key. An invalid key refuses only its own operation. */
-export const Operation = Union(
+export const Operation = Schema.Union([
   TaggedStruct("Get", { key: String, level: optional(Level) }),
   TaggedStruct("Put", { key: String, value: String }),
   TaggedStruct("Delete", { key: String }),
   TaggedStruct("CompareAndSet", { key: String, expected: NullOr(String), value: String })
-)
+])
 
 /** Independent operations. A string is a get of this key. */
 export class Batch extends Schema.Class<Batch>("Batch")({
-  operations: Schema.Array(Union(Operation, String)).pipe(Schema.maxItems(maxBatch))
+  operations: Schema.Array(Schema.Union([Operation, String])).pipe(Schema.check(Schema.isMaxLength(maxBatch)))
 }) {}
 
 /** What became of an operation: its result, or its own error. */
-export const Outcome = Union(
+export const Outcome = Schema.Union([
   TaggedStruct("Get", { key: String, entry: optional(Struct(entryFields)) }),
   TaggedStruct("Put", { key: String }),
   TaggedStruct("Delete", { key: String, existed: Boolean }),
@@ -40,7 +40,7 @@ export const Outcome = Union(
   TooLarge,
   NotExecuted,
   MaybeExecuted
-)
+])
 
 /** One outcome for each operation, in the same order. */
 export class Outcomes extends Schema.Class<Outcomes>("Outcomes")({ outcomes: Schema.Array(Outcome) }) {}
@@ -49,4 +49,4 @@ export class Outcomes extends Schema.Class<Outcomes>("Outcomes")({ outcomes: Sch
 export const shortType = "application/vnd.synod.short+json"
 
 /** An outcome of `shortType`: the value of a get or null, true for a put, and whether a deleted key existed. */
-export const ShortOutcome = Union(NullOr(String), Boolean, Outcome)
+export const ShortOutcome = Schema.Union([NullOr(String), Boolean, Outcome])

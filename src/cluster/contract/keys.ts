@@ -1,6 +1,6 @@
 /** The routes that concern many keys: listing and watching. */
 import * as Schema from "effect/Schema"
-import { status, withMessage } from "../../edition/Annotations.js"
+import { status, withMessage } from "./Annotations.js"
 import type { Route } from "./terms.js"
 import {
   BadRequest,
@@ -52,10 +52,10 @@ export class Listed extends Schema.Class<Listed>("Listed")({
 /** The data of the event `change`. */
 export const Change = Schema.Struct({
   revision: Schema.Number,
-  events: Schema.Array(Schema.Union(
+  events: Schema.Array(Schema.Union([
     Schema.TaggedStruct("Put", { key: Schema.String, value: Schema.String }),
     Schema.TaggedStruct("Delete", { key: Schema.String })
-  ))
+  ]))
 })
 
 /** The data of the event `progress`. */
@@ -78,27 +78,27 @@ const about = {
 export const maxOperations = 128
 
 const Operations = Schema.optional(
-  Schema.Array(Schema.Union(
+  Schema.Array(Schema.Union([
     Schema.TaggedStruct("Get", { key: Key }),
     Schema.TaggedStruct("Delete", { key: Key }),
     Schema.TaggedStruct("Put", { key: Key, value: Schema.String, ...about })
-  )).pipe(Schema.maxItems(maxOperations))
+  ])).pipe(Schema.check(Schema.isMaxLength(maxOperations)))
 )
 
-const is = Schema.optional(Schema.Literal("=", "!=", "<", ">"))
+const is = Schema.optional(Schema.Literals(["=", "!=", "<", ">"]))
 
 /** Comparisons, the operations if all of them hold, and those if one does not. */
 export class Transaction extends Schema.Class<Transaction>("Transaction")({
   compare: Schema.optional(
-    Schema.Array(Schema.Union(
+    Schema.Array(Schema.Union([
       Schema.Struct({ key: Key, target: Schema.Literal("value"), is, value: Schema.String }),
       Schema.Struct({
         key: Key,
-        target: Schema.Literal("createRevision", "modRevision", "version", "lease"),
+        target: Schema.Literals(["createRevision", "modRevision", "version", "lease"]),
         is,
         value: Schema.Number
       })
-    )).pipe(Schema.maxItems(maxOperations))
+    ])).pipe(Schema.check(Schema.isMaxLength(maxOperations)))
   ),
   success: Operations,
   failure: Operations
@@ -108,16 +108,16 @@ export class Transaction extends Schema.Class<Transaction>("Transaction")({
 export class Transacted extends Schema.Class<Transacted>("Transacted")({
   revision: Schema.Number,
   succeeded: Schema.Boolean,
-  results: Schema.Array(Schema.Union(
+  results: Schema.Array(Schema.Union([
     Schema.TaggedStruct("Get", { key: Schema.String, entry: Schema.optional(Schema.Struct(entryFields)) }),
     Schema.TaggedStruct("Delete", { key: Schema.String, existed: Schema.Boolean }),
     Schema.TaggedStruct("Put", { key: Schema.String })
-  ))
+  ]))
 }) {}
 
 /** The time to live of a lease. */
 export const Seconds = withMessage(
-  Schema.Int.pipe(Schema.between(1, 31_536_000)),
+  Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 1, maximum: 31_536_000 }))),
   "is a whole number of seconds from 1 to 31536000"
 )
 

@@ -1,7 +1,7 @@
 /** The routes for locks and for elections, which are locks with a value that others can read. */
 import * as Schema from "effect/Schema"
 import * as Utf8 from "../../core/Utf8.js"
-import { describe, status, text } from "../../edition/Annotations.js"
+import { describe, status, text } from "./Annotations.js"
 import { LeaseId, LeaseNotFound, Seconds } from "./keys.js"
 import type { Route } from "./terms.js"
 import {

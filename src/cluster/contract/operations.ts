@@ -1,7 +1,8 @@
 /** The routes of an operator: the members, the leadership and the backup. */
 import * as Schema from "effect/Schema"
+import * as SchemaTransformation from "effect/SchemaTransformation"
 import { isNodeId } from "../../core/NodeId.js"
-import { says, status, text } from "../../edition/Annotations.js"
+import { says, status, text } from "./Annotations.js"
 import type { Group } from "./terms.js"
 import { Deadline, inPath, MaybeExecuted, NotExecuted, parameter, query, Reading, segments } from "./terms.js"
 
@@ -39,10 +40,15 @@ const memberPath = segments({ node: inPath(Member) })
 
 const newMemberPath = segments({ node: inPath(NewMember) })
 
-const Force = Schema.transform(says(Schema.Literal("true", "false"), "force is true or false"), Schema.Boolean, {
-  decode: (word) => word === "true",
-  encode: (isOn) => isOn ? "true" as const : "false" as const
-})
+const Force = says(Schema.Literals(["true", "false"]), "force is true or false").pipe(
+  Schema.decodeTo(
+    Schema.Boolean,
+    SchemaTransformation.transform({
+      decode: (word) => word === "true",
+      encode: (isOn) => isOn ? "true" as const : "false" as const
+    })
+  )
+)
 
 const Changing = query({
   ...Deadline.fields,
@@ -52,7 +58,7 @@ const Changing = query({
 const Adding = query({
   ...Changing.fields,
   role: parameter(
-    says(Schema.Literal("voter", "learner"), "a role is voter or learner"),
+    says(Schema.Literals(["voter", "learner"]), "a role is voter or learner"),
     "defaults to voter: the node votes as soon as it has caught up"
   )
 })

@@ -1,7 +1,8 @@
 /** What the routes of the HTTP API share: keys, deadlines, levels and refusals. */
 import * as Schema from "effect/Schema"
+import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as Utf8 from "../../core/Utf8.js"
-import { describe, says, status, text, withMessage } from "../../edition/Annotations.js"
+import { describe, says, status, text, withMessage } from "./Annotations.js"
 
 /** Maximum size of a key in UTF-8 bytes. */
 export const maxKeyBytes = 1024
@@ -32,8 +33,10 @@ export const Key = text(
  *
  * @internal
  */
-export const inPath = (name: Schema.Schema<string>): Schema.Schema<string> =>
-  Schema.transform(Schema.String, name, { decode: (text) => text, encode: encodeURIComponent })
+export const inPath = (name: Schema.Codec<string>): Schema.Codec<string> =>
+  Schema.String.pipe(
+    Schema.decodeTo(name, SchemaTransformation.transform({ decode: (text) => text, encode: encodeURIComponent }))
+  )
 
 /**
  * Returns why a name cannot be a segment of a path, if it cannot.
@@ -46,12 +49,17 @@ export const pathProblem = (name: string): string | undefined => {
 }
 
 /** A whole number in a path or a query. */
-export const wholeNumber = (least: number, most: number, expected: string): Schema.Schema<number, string> =>
-  says(withMessage(Schema.NumberFromString.pipe(Schema.int()), expected).pipe(Schema.between(least, most)), expected)
+export const wholeNumber = (least: number, most: number, expected: string): Schema.Codec<number, string> =>
+  says(
+    withMessage(Schema.NumberFromString.pipe(Schema.check(Schema.isInt())), expected).pipe(
+      Schema.check(Schema.isBetween({ minimum: least, maximum: most }))
+    ),
+    expected
+  )
 
 /** An optional parameter of a query. */
-export const parameter = <A, I>(schema: Schema.Schema<A, I>, description: string) =>
-  describe(Schema.optionalWith(schema, { exact: true }), { description })
+export const parameter = <A, I>(schema: Schema.Codec<A, I>, description: string) =>
+  describe(Schema.optionalKey(schema), { description })
 
 /** The parameters of a query. */
 export const query = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
@@ -65,7 +73,7 @@ const Millis = wholeNumber(1, 60_000, "a deadline is a whole number of milliseco
 
 /** The consistency of a read. */
 export const Level = says(
-  Schema.Literal("linearizable", "sequential", "stale"),
+  Schema.Literals(["linearizable", "sequential", "stale"]),
   "a level is linearizable, sequential or stale"
 )
 
@@ -146,18 +154,18 @@ export interface Route {
   readonly method: "DELETE" | "GET" | "POST" | "PUT"
   readonly url: `/${string}`
   readonly description?: string
-  readonly path?: Schema.Schema.AnyNoContext
-  readonly urlParams?: Schema.Schema.AnyNoContext & { readonly fields: object }
+  readonly path?: Schema.Codec<unknown, unknown>
+  readonly urlParams?: Schema.Codec<unknown, unknown> & { readonly fields: object }
   /** The Schema of a body in JSON. */
-  readonly payload?: Schema.Schema.AnyNoContext
+  readonly payload?: Schema.Codec<unknown, unknown>
   /** The content type of any other body. */
   readonly takes?: string
   /** The Schemas of the results in JSON. */
-  readonly successes: ReadonlyArray<Schema.Schema.AnyNoContext>
+  readonly successes: ReadonlyArray<Schema.Codec<unknown, unknown>>
   /** The content type of any other result. */
   readonly gives?: string
   /** Every route may also fail with `BadRequest`, `Unauthorized` and `Forbidden`. */
-  readonly errors: ReadonlyArray<Schema.Schema.AnyNoContext>
+  readonly errors: ReadonlyArray<Schema.Codec<unknown, unknown>>
 }
 
 /** Routes that belong together, by their names. */

@@ -3,7 +3,8 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Http from "node:http"
 import process from "node:process"
-import { toStandardError } from "../../edition/Loggers.js"
+import { toStandardError } from "../../fibers/Loggers.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { leaving, unreadOutcome, unreadRefusal } from "./budget.js"
 
 type Headers = Http.OutgoingHttpHeaders | Array<Http.OutgoingHttpHeader>
@@ -91,7 +92,7 @@ export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage>
 
   /** Logs a defect, and answers 500. The defect is not shown to the client. */
   fail(cause: Cause.Cause<unknown>): void {
-    Effect.runFork(Effect.logError("a request failed", cause).pipe(Effect.provide(toStandardError)))
+    Effect.runFork(ObservedLog.error("a request failed", cause).pipe(Effect.provide(toStandardError)))
     if (!this.headersSent) this.writeHead(500).end()
     else if (!this.writableEnded) this.destroy()
   }

@@ -2,16 +2,17 @@
  * Serves an app of Effect on the limited connections of `createServer`. The server of `@effect/platform-node` ends a
  * failed stream as if it were complete, and applications of Effect 4 need not have that package.
  */
-import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
-import type { HttpServerResponse } from "@effect/platform/HttpServerResponse"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
+import * as HttpServerRequest from "effect/http/HttpServerRequest"
+import type { HttpServerResponse } from "effect/http/HttpServerResponse"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { App } from "../../edition/Endpoints.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { Answer } from "./answer.js"
 import type { createServer } from "./connections.js"
+import type { App } from "./Endpoints.js"
 
 const drain = { rounds: 100, millis: 20 }
 
@@ -31,7 +32,7 @@ export const serveApp = (
       if (request === undefined || answer.isInTurn) return void answer.writeHead(400, { connection: "close" }).end()
       inFlight++
       answer.whenOver(() => inFlight--)
-      const left = Effect.async<void>((resume) => answer.whenOver(() => resume(Effect.void)))
+      const left = Microtask.callback<void>((resume) => answer.whenOver(() => resume(Effect.void)))
       run(
         Effect.provideService(app, HttpServerRequest.HttpServerRequest, request).pipe(
           Effect.flatMap((response) => send(answer, response)),
@@ -47,7 +48,7 @@ export const serveApp = (
       server.close()
       for (let round = 0; round < drain.rounds; round++) {
         if (inFlight === 0) return
-        yield* Effect.withClock(Effect.sleep(drain.millis), Clock.make()) // sockets do not follow a TestClock
+        yield* Effect.provideService(Effect.sleep(drain.millis), Clock.Clock, Clock.Clock.defaultValue()) // sockets do not follow a TestClock
       }
     })
   })
@@ -74,7 +75,7 @@ const send = (answer: Answer, { body, headers, status }: HttpServerResponse): Ef
     if (body._tag === "Stream" && answer.req.method !== "HEAD") {
       yield* Stream.runForEach(
         body.stream,
-        (bytes) => Effect.async<void>((resume) => void answer.write(bytes, () => resume(Effect.void)))
+        (bytes) => Microtask.callback<void>((resume) => void answer.write(bytes, () => resume(Effect.void)))
       )
     }
     answer.end(body._tag === "Uint8Array" ? body.body : undefined)

@@ -7,6 +7,7 @@ import * as Http from "node:http"
 import * as Https from "node:https"
 import type * as Net from "node:net"
 import { performance } from "node:perf_hooks"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { Address } from "../../network/Network.js"
 import { cannotListen } from "../input/address.js"
 import { BadInput } from "../input/BadInput.js"
@@ -250,7 +251,7 @@ export const listen = (
   option = "http"
 ): Effect.Effect<Address, BadInput, Scope.Scope> =>
   Effect.acquireRelease(
-    Effect.async<Address, BadInput>((resume) => {
+    Microtask.callback<Address, BadInput>((resume) => {
       server.once(
         "error",
         (error: NodeJS.ErrnoException) =>
@@ -262,7 +263,7 @@ export const listen = (
       })
     }),
     () =>
-      Effect.async<void>((resume) => {
+      Microtask.callback<void>((resume) => {
         server.close(() => resume(Effect.void))
         server.closeAllConnections()
       })

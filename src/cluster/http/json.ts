@@ -2,7 +2,7 @@
  * Reads the JSON of a request. Its shape is measured first: a Schema describes a wrong value by recursion, and a few
  * megabytes of empty objects take a gigabyte of memory.
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 
 /** Maximum depth of arrays and objects. The deepest body of the API has three levels. */
 export const maxDepth = 32
@@ -11,17 +11,17 @@ export const maxDepth = 32
 export const maxValues = 16_384
 
 /** Returns the value of a body, or why it is refused. A byte order mark is ignored. */
-export const parseJson = (body: string): Either.Either<unknown, string> => {
+export const parseJson = (body: string): Result.Result<unknown, string> => {
   const fields = measure(body)
-  if (typeof fields === "string") return Either.left(fields)
+  if (typeof fields === "string") return Result.fail(fields)
   let value: unknown
   try {
     value = JSON.parse(body.startsWith("\ufeff") ? body.slice(1) : body)
   } catch (error) {
-    return Either.left(error instanceof Error ? error.message : String(error))
+    return Result.fail(error instanceof Error ? error.message : String(error))
   }
   // `JSON.parse` keeps only the last of two fields with one name
-  return fieldsIn(value) === fields ? Either.right(value) : Either.left("an object has two fields with the same name")
+  return fieldsIn(value) === fields ? Result.succeed(value) : Result.fail("an object has two fields with the same name")
 }
 
 /** Whether an object in a text of valid JSON has two fields with one name. `value` is what `JSON.parse` made of it. */

@@ -1,6 +1,6 @@
 /** Metrics as text in Prometheus' exposition format 0.0.4. */
 import process from "node:process"
-import * as Metrics from "../../edition/Metrics.js"
+import * as Metrics from "../../fibers/Metrics.js"
 import type { Family, Sample } from "../../services/consensus/internal/replica/status/metrics.js"
 import { single } from "../../services/consensus/internal/replica/status/metrics.js"
 

@@ -5,14 +5,14 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import { createSecureContext } from "node:tls"
 import type { Mistake } from "../../core/internal/certificates.js"
 import { certificatesIn, mistakeIn } from "../../core/internal/certificates.js"
-import * as Clocks from "../../edition/Clocks.js"
-import * as Sides from "../../edition/Sides.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import type { TlsOptions } from "../../network/Network.js"
 import { BadInput } from "../input/BadInput.js"
 import { readText } from "../input/files.js"
@@ -56,12 +56,12 @@ export const read = ({ memberTls, tls, tokens, tokensFile }: Settings): Effect.E
     const certificates = tls && (yield* readCertificates(tls))
     const ofMembers = memberTls && (yield* readMemberCertificates(memberTls))
     if (tokens !== undefined && tokensFile !== undefined) {
-      yield* Effect.logWarning(`${tokensFile} and its changes have no effect, because SYNOD_TOKENS is set`)
+      yield* ObservedLog.warning(`${tokensFile} and its changes have no effect, because SYNOD_TOKENS is set`)
     }
     for (const [file, found] of [[tls?.certFile, certificates], [memberTls?.certFile, ofMembers]] as const) {
       const [own] = parse(found?.cert ?? "")
       if (own?.ca !== true || own.issuer === own.subject) continue
-      yield* Effect.logWarning(
+      yield* ObservedLog.warning(
         `${file} is the certificate of an authority, so its key can sign further ones: issue it with CA:FALSE`
       )
     }
@@ -70,7 +70,7 @@ export const read = ({ memberTls, tls, tokens, tokensFile }: Settings): Effect.E
       ofMembers,
       tokensText: text,
       tokens: text === undefined ? undefined : yield* Effect.mapError(
-        Sides.toEffect(Tokens.parse(text)),
+        Effect.fromResult(Tokens.parse(text)),
         (problem) => new BadInput({ message: `${tokens === undefined ? tokensFile : "SYNOD_TOKENS"}: ${problem}` })
       )
     }
@@ -98,7 +98,11 @@ const refuse = (files: Certificates, mistake: Mistake | undefined): Effect.Effec
   mistake === undefined ? Effect.void : new BadInput({ message: `${files[mistake.part]}: ${mistake.problem}` })
 
 const mistakeOf = (certificates: Certificates): Mistake | undefined => {
-  const mistake = mistakeIn({ createPrivateKey, X509Certificate }, certificates, Clocks.timeOfDay(Clock.make()))
+  const mistake = mistakeIn(
+    { createPrivateKey, X509Certificate },
+    certificates,
+    Clock.Clock.defaultValue().currentTimeMillisUnsafe()
+  )
   if (mistake !== undefined) return mistake
   try {
     createSecureContext(certificates) // OpenSSL has rules of its own, such as the size of a key
@@ -161,20 +165,23 @@ const following = <A>(
   use: (content: A) => string | undefined
 ): Effect.Effect<void, never, Scope.Scope> => {
   let last = JSON.stringify(first)
-  const look = Effect.flatMap(Effect.either(content), (found) => {
-    const text = Either.isLeft(found) ? Sides.left(found).message : JSON.stringify(Sides.right(found))
+  const look = Effect.flatMap(Effect.result(content), (found) => {
+    const text = Result.isFailure(found) ? found.failure.message : JSON.stringify(found.success)
     const isNew = last !== text
     last = text
     if (!isNew) return Effect.void
-    const refusal = Either.isLeft(found) ? undefined : use(Sides.right(found))
-    const problem = Either.isLeft(found) ? Sides.left(found).message : refusal && `${name}: ${refusal}`
+    const refusal = Result.isFailure(found) ? undefined : use(found.success)
+    const problem = Result.isFailure(found) ? found.failure.message : refusal && `${name}: ${refusal}`
     return problem === undefined
       ? Effect.logInfo(`${name} was read again`)
-      : Effect.logError(`${problem}; the present secrets stay in use`)
+      : ObservedLog.error(`${problem}; the present secrets stay in use`)
   })
-  const guarded = Effect.catchAllDefect(
+  const guarded = Effect.catchDefect(
     look,
-    (defect) => Effect.logError(`${name}: ${String(defect)}; the present secrets stay in use`)
+    (defect) => ObservedLog.error(`${name}: ${String(defect)}; the present secrets stay in use`)
   )
-  return Effect.zipRight(guarded, Effect.asVoid(Effect.forkScoped(Effect.forever(Effect.delay(guarded, lookMillis)))))
+  return Effect.andThen(
+    guarded,
+    Effect.asVoid(Microtask.forkScoped(Microtask.forever(Effect.delay(guarded, lookMillis))))
+  )
 }

@@ -1,9 +1,8 @@
 /** The tokens of clients, and what each of them permits. */
-import * as Either from "effect/Either"
-import * as ParseResult from "effect/ParseResult"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { createHash } from "node:crypto"
-import * as Sides from "../../edition/Sides.js"
+import * as OldParseResult from "../../old/ParseResult.js"
 import { repeatsField } from "./json.js"
 
 const roles = ["read", "write", "backup", "admin"] as const
@@ -22,10 +21,10 @@ const included: Readonly<Record<Role, ReadonlyArray<Role>>> = {
 const Token = Schema.Struct({
   name: Schema.NonEmptyString,
   token: Schema.String.pipe(
-    Schema.pattern(/^[\x21-\x7e]{16,1024}$/)
+    Schema.check(Schema.isPattern(/^[\x21-\x7e]{16,1024}$/))
   ),
   /** Without a prefix, the role holds for all keys. */
-  grants: Schema.Array(Schema.Struct({ role: Schema.Literal(...roles), prefix: Schema.optional(Schema.String) }))
+  grants: Schema.Array(Schema.Struct({ role: Schema.Literals(roles), prefix: Schema.optional(Schema.String) }))
 })
 
 export type Grants = typeof Token.Type["grants"]
@@ -33,25 +32,25 @@ export type Grants = typeof Token.Type["grants"]
 /** A token without its secret. */
 export type Token = Omit<typeof Token.Type, "token">
 
-const decode = Schema.decodeEither(Schema.parseJson(Schema.Array(Token)), { onExcessProperty: "error" })
+const decode = Schema.decodeResult(Schema.fromJsonString(Schema.Array(Token)), { onExcessProperty: "error" })
 
 /** The hash of a token. Looking it up takes a time that says nothing about the tokens. */
 const hashOf = (token: string): string => createHash("sha256").update(token).digest("hex")
 
 /** Returns the tokens by their hashes, or a sentence that names the mistake without the token. */
-const parse = (text: string): Either.Either<ReadonlyMap<string, Token>, string> =>
-  Either.flatMap(
-    Either.mapLeft(decode(text.replace(/^\ufeff/, "")), (error) => {
-      const [issue] = ParseResult.ArrayFormatter.formatIssueSync(error.issue)
+const parse = (text: string): Result.Result<ReadonlyMap<string, Token>, string> =>
+  Result.flatMap(
+    Result.mapError(decode(text.replace(/^\ufeff/, "")), (error) => {
+      const [issue] = OldParseResult.ArrayFormatter.formatIssueSync(error.issue)
       const path = issue?.path.join(".") ?? ""
       if (path.endsWith("token")) return `${path} ${tokenRule}`
       return `${path === "" ? "is not a JSON array of tokens" : `${path} ${issue?.message}`}. ${example}`
     }),
     (tokens) => {
       const found = new Map(tokens.map(({ token, ...rest }) => [hashOf(token), rest]))
-      if (repeatsField(text, tokens)) return Either.left("has an object with two fields of the same name")
-      if (tokens.length === 0) return Either.left("has no token")
-      return found.size === tokens.length ? Either.right(found) : Either.left("has the same token twice")
+      if (repeatsField(text, tokens)) return Result.fail("has an object with two fields of the same name")
+      if (tokens.length === 0) return Result.fail("has no token")
+      return found.size === tokens.length ? Result.succeed(found) : Result.fail("has the same token twice")
     }
   )
 
@@ -67,15 +66,15 @@ export class Tokens {
   private constructor(private known: ReadonlyMap<string, Token>) {}
 
   /** Reads the tokens, or returns what is wrong with the text. */
-  static parse(text: string): Either.Either<Tokens, string> {
-    return Either.map(parse(text), (known) => new Tokens(known))
+  static parse(text: string): Result.Result<Tokens, string> {
+    return Result.map(parse(text), (known) => new Tokens(known))
   }
 
   /** Takes the place of the tokens so far. Returns what is wrong with the text; the tokens then stay. */
   replace(text: string): string | undefined {
     const found = parse(text)
-    if (Either.isLeft(found)) return Sides.left(found)
-    this.known = Sides.right(found)
+    if (Result.isFailure(found)) return found.failure
+    this.known = found.success
     for (const listener of this.listeners) listener()
     return undefined
   }

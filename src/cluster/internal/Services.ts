@@ -191,7 +191,7 @@ export class Services {
     start: Effect.Effect<A, E, R>,
     reportingOf: (started: A) => Effect.Effect<Reporting, never, R2>
   ): Effect.Effect<A, E, R | R2 | Scope.Scope> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const problems = new ProblemTable()
       const entry: Entry = {
         service: { ...declaration, health: () => including(starting, problems.all) },

@@ -23,7 +23,7 @@ const multiPaxos: Algorithm = (options, { lostAfter = usualLostAfter, timeouts }
   })
 
 const pbft: Algorithm = (options, { cluster, keys: given, lostAfter = usualLostAfter, timeouts }) =>
-  Layer.unwrapEffect(Effect.gen(function*() {
+  Layer.unwrap(Effect.gen(function*() {
     // only a simulated node has no keys
     const keys = given === undefined
       ? testKeys(options)

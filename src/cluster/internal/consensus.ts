@@ -63,7 +63,7 @@ export const consensusOf = (
 export const onOwnServices = (consensus: Listing): Listing => ({
   ...consensus,
   replicate: (machine) =>
-    Effect.mapInputContext(
+    Effect.updateContext(
       consensus.replicate(machine),
       (context: Context.Context<Scope.Scope>) => Context.omit(ActorSystem, Network, Storage)(context)
     )

@@ -1,10 +1,10 @@
 /** The connections of a node to PostgreSQL, and its network there. Import this file dynamically, since it loads the driver. */
 import * as PgClients from "@effect/sql-pg/PgClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
 import type * as Scope from "effect/Scope"
+import type { SqlError } from "effect/sql/SqlError"
 import { createHmac } from "node:crypto"
 import { Network } from "../../network/Network.js"
 import * as PostgresNetwork from "../../network/PostgresNetwork.js"
@@ -17,7 +17,7 @@ import type { InvalidSettings } from "./settings/settings.js"
 const defaultConnections = 6
 
 /** The option would override the URL on Effect 4. */
-export const configOf = ({ url }: Database): PgClients.PgClientConfig =>
+export const configOf = ({ url }: Database): PgClients.PgPoolConfig =>
   /[?&]application_name=/.test(Redacted.value(url)) ? { url } : { url, applicationName: "synod" }
 
 /** Waits for the database. A person waits for a restore, which shows no log, so that makes one attempt. */

@@ -8,6 +8,8 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import * as Codec from "../../network/Codec.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
 import type { Addresses } from "../../services/consensus/internal/timelines/Guard.js"
@@ -67,7 +69,7 @@ export const discover = (
       const stranger = entries.find(({ address, node }) =>
         node !== self && running.some((other) => other === node) && directory.isOfOtherKind?.(address)
       )?.node
-      if (stranger !== undefined && stranger !== reported) yield* Effect.logWarning(otherNetwork(stranger))
+      if (stranger !== undefined && stranger !== reported) yield* ObservedLog.warning(otherNetwork(stranger))
       reported = stranger
       const [own, known] = [directory.address, addressOf(self)]
       if (known?.host !== own.host || known.port !== own.port) yield* replica.propose({ node: self, address: own })
@@ -77,10 +79,10 @@ export const discover = (
         if (role === "leader" && rounds > eraseAfterRounds) yield* replica.propose({ node, address: null })
       }
     })
-    const rounds = Effect.forever(Effect.zipRight(Effect.ignore(round), Effect.sleep(roundMillis)))
-    yield* Effect.forkScoped(Effect.interruptible(Effect.all([Effect.ignore(follow), admitted, rounds])))
+    const rounds = Microtask.forever(Effect.andThen(Effect.ignore(round), Effect.sleep(roundMillis)))
+    yield* Microtask.forkScoped(Effect.interruptible(Effect.all([Effect.ignore(follow), admitted, rounds])))
     const published = replica.read((entries) =>
       entries.map(({ address, node }) => [NodeId.make(node), address] as const)
     )
-    return { refresh: Effect.zipLeft(published, follow) }
+    return { refresh: Effect.tap(published, follow) }
   })

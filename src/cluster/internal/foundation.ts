@@ -2,18 +2,20 @@
 import type { PgClient } from "@effect/sql-pg/PgClient"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
+import type * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { join } from "node:path"
-import * as Durations from "../../edition/time/Durations.js"
+import { buildFresh } from "../../fibers/Instances.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { lacksSharedKeys } from "../../network/internal/tcp/encryption.js"
 import * as Network from "../../network/Network.js"
 import type { ConsensusService } from "../../services/consensus/ReplicatedStateMachine.js"
 import { usualLostAfter } from "../../services/internal/lostAfter.js"
 import type * as Storage from "../../storage/Storage.js"
 import { StorageFailed } from "../../storage/StorageError.js"
+import * as Durations from "../../time/Durations.js"
 import { isLoopback } from "../input/address.js"
 import { loopbackSecret } from "../input/userFiles.js"
 import type { Operated } from "./admin/handlers.js"
@@ -49,18 +51,18 @@ export interface Foundation {
 }
 
 /** What durable actors need of a node. They report on their own replica, so they use the bare algorithm. */
-export class NodeParts extends Context.Tag("synod/internal/NodeParts")<
+export class NodeParts extends Context.Service<
   NodeParts,
   Foundation & {
     /** Absent on PostgreSQL, where the actor store has tables of its own. */
     readonly consensus: ConsensusService | undefined
   }
->() {}
+>()("synod/internal/NodeParts") {}
 
 export const refusal = (problem: string): InvalidSettings => new InvalidSettings({ problems: [problem] })
 
-export const built = <I, S, E, R>(tag: Context.Tag<I, S>, layer: Layer.Layer<I, E, R>) =>
-  Effect.map(Layer.build(layer), (context) => Context.get(context, tag))
+export const built = <I, S, E, R>(tag: Context.Key<I, S>, layer: Layer.Layer<I, E, R>) =>
+  Effect.map(buildFresh(layer), (context) => Context.get(context, tag))
 
 const generatedSecret = Effect.try({
   try: loopbackSecret,
@@ -89,10 +91,10 @@ export const networkOf = (
     const secret = tcp.secret ?? (yield* generatedSecret)
     const Secrets = yield* Effect.promise(() => import("../http/secrets.js"))
     const secrets = yield* Effect.mapError(Secrets.read({ memberTls }), ({ message }) => refusal(message))
-    const renewed = yield* Queue.sliding<Network.TlsOptions>(1)
+    const renewed = yield* Microtask.queue<Network.TlsOptions>({ capacity: 1, strategy: "sliding" })
     yield* Secrets.follow({ memberTls }, secrets, {
       onCertificates: () => {},
-      onMemberCertificates: (next) => Queue.unsafeOffer(renewed, next)
+      onMemberCertificates: (next) => Queue.offerUnsafe(renewed, next)
     })
     const network = yield* built(
       Network.Network,
@@ -148,7 +150,7 @@ export const foundationOf = (
     const { lostAfter = usualLostAfter, store } = plan
     yield* register(plan)
     const storage = (yield* simulatedNode)?.storage ??
-      (store._tag === "Postgres" ? noStorage : yield* Effect.zipRight(tolerateFullLog, folderStorage(plan, store.data)))
+      (store._tag === "Postgres" ? noStorage : yield* Effect.andThen(tolerateFullLog, folderStorage(plan, store.data)))
     const now = yield* Durations.makeStopwatch
     const services = new Services(now, 1.5 * lostAfter, (service) => explainRefusal(plan, service))
     if (network.problem !== undefined) services.networkProblem = network.problem

@@ -7,16 +7,13 @@ import type { NetworkService } from "../../network/Network.js"
 import type { Services } from "./Services.js"
 import type { Settings } from "./settings/settings.js"
 
-export class HarnessedNode extends Context.Tag("synod/internal/HarnessedNode")<
-  HarnessedNode,
-  {
-    /** Returns the options of the application with the name, the peers and the folder of the benchmark. */
-    readonly place: (options: Settings) => Settings
-    /** Returns the network of the node, with the faults of the benchmark. */
-    readonly wrap: (tcp: NetworkService) => Effect.Effect<NetworkService, never, Scope.Scope>
-    readonly onStart: (services: Services) => void
-  }
->() {}
+export class HarnessedNode extends Context.Service<HarnessedNode, {
+  /** Returns the options of the application with the name, the peers and the folder of the benchmark. */
+  readonly place: (options: Settings) => Settings
+  /** Returns the network of the node, with the faults of the benchmark. */
+  readonly wrap: (tcp: NetworkService) => Effect.Effect<NetworkService, never, Scope.Scope>
+  readonly onStart: (services: Services) => void
+}>()("synod/internal/HarnessedNode") {}
 
 export const harnessedNode = Effect.map(Effect.serviceOption(HarnessedNode), Option.getOrUndefined)
 

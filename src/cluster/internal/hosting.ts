@@ -3,6 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { createHash } from "node:crypto"
 import * as NodeId from "../../core/NodeId.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { Network, type NetworkService } from "../../network/Network.js"
 import { HaltListener } from "../../node/internal/HaltListener.js"
 import * as NodeDeclaration from "../../services/consensus/internal/replica/members/nodeDeclaration.js"
@@ -20,7 +21,7 @@ class Hosted {
   constructor(private readonly node: Foundation, private readonly name: string, private readonly mustAgree: boolean) {}
 
   start<A, E, R>(list: ReadonlyArray<NodeId.NodeId>, start: (placement: Placement) => Effect.Effect<A, E, R>) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { network, plan } = this.node
       const agreed = this.mustAgree ? yield* among(this.node, this.name, list) : undefined
       if (agreed !== undefined) this.absences = agreed.problems
@@ -69,7 +70,7 @@ export const hostRebuildingOn =
       const hosted = new Hosted(node, name, true)
       const onFailure = (cause: Cause.Cause<unknown>) => {
         hosted.halt ??= { problem: `it could not start with the new members: ${String(Cause.squash(cause))}` }
-        return Effect.logError(`synod: ${name} could not start with the new members`, cause)
+        return ObservedLog.error(`synod: ${name} could not start with the new members`, cause)
       }
       return yield* node.services.attach(
         { name, data: "none" },

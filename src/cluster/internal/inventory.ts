@@ -5,9 +5,10 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
-import * as Durations from "../../edition/time/Durations.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import * as NodeDeclaration from "../../services/consensus/internal/replica/members/nodeDeclaration.js"
 import type { OpenError } from "../../storage/StorageError.js"
+import * as Durations from "../../time/Durations.js"
 import type { Foundation } from "./foundation.js"
 import type { Journals } from "./journals.js"
 import { followPastData, type PastData } from "./pastData.js"
@@ -89,7 +90,7 @@ export const takeInventory = (
       declarations.update(() => ({ ...folder, machines: running, starting }))
     })
     yield* declare
-    yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(declare, declareMillis))))
+    yield* Microtask.forkScoped(Effect.interruptible(Microtask.forever(Effect.delay(declare, declareMillis))))
     const findings: Findings = {
       isKnownElsewhere,
       hadData: pastData.hadData,

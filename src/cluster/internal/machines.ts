@@ -2,13 +2,14 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
-import * as Durations from "../../edition/time/Durations.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { RecoveryFailed } from "../../node/NodeError.js"
 import type { Listing } from "../../services/consensus/internal/replica/members/machines.js"
 import type { Removal } from "../../services/consensus/internal/replica/members/removal.js"
 import { RemovalNotice } from "../../services/consensus/internal/replica/status/removalNotice.js"
 import type { Replica, StartError } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Health } from "../../services/internal/types.js"
+import * as Durations from "../../time/Durations.js"
 import { isJoining } from "./consensus.js"
 import { explain, mismatch } from "./folder.js"
 import type { Foundation } from "./foundation.js"
@@ -72,6 +73,6 @@ const watch = (node: Foundation, name: string, replica: Watched): Effect.Effect<
       return withReplica({ isReady, isLive, problems }, status)
     }
     const look = Effect.sync(health)
-    yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(look, node.lostAfter / 5))))
+    yield* Microtask.forkScoped(Effect.interruptible(Microtask.forever(Effect.delay(look, node.lostAfter / 5))))
     return { health, status: replica.status }
   })

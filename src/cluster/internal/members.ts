@@ -5,10 +5,10 @@
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import { isNodeId, type NodeId } from "../../core/NodeId.js"
-import * as Durations from "../../edition/time/Durations.js"
 import * as Changes from "../../services/consensus/internal/replica/members/changes.js"
 import type { Listing, MemberChange } from "../../services/consensus/internal/replica/members/machines.js"
 import type { Removal } from "../../services/consensus/internal/replica/members/removal.js"
+import * as Durations from "../../time/Durations.js"
 
 /**
  * A member of the cluster, as the node that was asked sees it.
@@ -83,7 +83,7 @@ export const list = (
       return known.map((member): Member => ({ ...member, role: "voter", isLeader: false, lag: null, differsIn: [] }))
     }
     const all = yield* Effect.forEach(yield* begun(replicas, listMillis), ([name, { read, status }]) =>
-      Effect.zipRight(
+      Effect.andThen(
         Effect.ignore(read(() => undefined, { timeout: listMillis })),
         Effect.map(status, (found) => ({ ...found, name }))
       ), { concurrency: "unbounded" })
@@ -214,7 +214,7 @@ const inEach = (
     const changed: Array<string> = []
     for (const [name, replica] of machines) {
       // the change is decided by what this node knows of the members
-      const attempt = Effect.zipRight(replica.read(() => undefined), change(replica))
+      const attempt = Effect.andThen(replica.read(() => undefined), change(replica))
       if (yield* Effect.mapError(whenFree(attempt), (error) => failure(error, name, changed))) changed.push(name)
     }
     return changed.length > 0
@@ -224,9 +224,9 @@ const whenFree = <A>(
   attempt: Effect.Effect<A, Changes.ChangeError>,
   waited = 0
 ): Effect.Effect<A, Changes.ChangeError> =>
-  Effect.catchAll(attempt, (error) =>
+  Effect.catch(attempt, (error) =>
     error.reason === "Busy" && waited < busyMillis
-      ? Effect.zipRight(Durations.sleep(lookMillis), whenFree(attempt, waited + lookMillis))
+      ? Effect.andThen(Durations.sleep(lookMillis), whenFree(attempt, waited + lookMillis))
       : Effect.fail(error))
 
 const failure = ({ _tag, message }: Changes.ChangeError, machine: string, changed: ReadonlyArray<string>) => {

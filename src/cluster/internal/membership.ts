@@ -30,7 +30,7 @@ export class Membership {
   }
 
   readonly follow = (listener: Listener): Effect.Effect<void, never, Scope.Scope> =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       this.listeners.add(listener)
       yield* Effect.addFinalizer(() => Effect.sync(() => this.listeners.delete(listener)))
       yield* listener(this.present)

@@ -7,8 +7,7 @@ import * as Schema from "effect/Schema"
 import * as ActorSystem from "../../actor/ActorSystem.js"
 import { configure } from "../../actor/internal/remote/Remote.js"
 import * as NodeId from "../../core/NodeId.js"
-import { provideMerge } from "../../edition/Layers.js"
-import * as Requests from "../../edition/Requests.js"
+import * as Requests from "../../fibers/Requests.js"
 import * as Codec from "../../network/Codec.js"
 import { FaultInjection } from "../../network/FaultInjection.js"
 import { beforeJoining } from "../../network/internal/tcp/Admission.js"
@@ -65,7 +64,7 @@ const onPostgres = Effect.tryPromise({
 })
 
 export const make = <A, E, R>(options: Options<A, E, R>) =>
-  Layer.unwrapScoped(Effect.gen(function*() {
+  Layer.unwrap(Effect.gen(function*() {
     const network = typeof options.network === "string" ? undefined : options.network
     const settings = { ...options, network: typeof options.network === "string" ? options.network : undefined }
     const isSimulated = Option.isSome(yield* Effect.serviceOption(SimulatedNode))
@@ -85,15 +84,15 @@ export const make = <A, E, R>(options: Options<A, E, R>) =>
     )
     // a node outlives the request that may have started it, and must not use its transaction or its locks
     const connections = yield* Requests.outside(connectionsOf(plan))
-    const own: OwnNetwork = Layer.scoped(Network, Requests.outside(networkOf(plan, connections)))
+    const own: OwnNetwork = Layer.effect(Network, Requests.outside(networkOf(plan, connections)))
     // only the function form provides `A`
     const chosen = (typeof network === "function" ? network(own) : isSimulated ? own : network ?? own) as Layer.Layer<
       A | Network,
       E | InvalidSettings | NetworkListenError,
       R
     >
-    return provideMerge(
-      Layer.scopedContext(
+    return Layer.provideMerge(
+      Layer.effectContext(
         Requests.outside(start(plan, connections, isSimulated ? { ...options, storage: undefined } : options))
       ),
       chosen

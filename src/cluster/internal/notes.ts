@@ -4,7 +4,7 @@ import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
-import * as Fibers from "../../edition/Fibers.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { explain } from "./folder.js"
 import { type Foundation, refusal } from "./foundation.js"
@@ -18,7 +18,7 @@ const open = ({ plan, storage }: Foundation, journal: string) =>
 export const load = <A, I>(
   node: Foundation,
   journal: string,
-  schema: Schema.Schema<A, I>,
+  schema: Schema.Codec<A, I>,
   ifUnreadable: string
 ): Effect.Effect<A | undefined, InvalidSettings | OpenError> =>
   Effect.gen(function*() {
@@ -28,7 +28,10 @@ export const load = <A, I>(
     })
     if (checkpoint === undefined) return undefined
     const text = new TextDecoder().decode(checkpoint)
-    return yield* Effect.mapError(Schema.decodeUnknown(Schema.parseJson(schema))(text), () => refusal(ifUnreadable))
+    return yield* Effect.mapError(
+      Schema.decodeUnknownEffect(Schema.fromJsonString(schema))(text),
+      () => refusal(ifUnreadable)
+    )
   }).pipe(Effect.scoped, Effect.mapError(explainRefusal(node.plan)))
 
 export interface Writer {
@@ -47,7 +50,7 @@ export const writerOf = (
   Effect.gen(function*() {
     let saved = JSON.stringify(value())
     let failure: string | undefined
-    const requests = yield* Queue.sliding<void>(1)
+    const requests = yield* Microtask.queue<void>({ capacity: 1, strategy: "sliding" })
     const save = Effect.suspend(() => {
       const text = JSON.stringify(value())
       if (text === saved && failure === undefined) return Effect.void
@@ -61,8 +64,10 @@ export const writerOf = (
       })
     })
     // Effect 3 forgets an interruption that arrives during a later finalizer of a scope, and this loop would then never end
-    const apart = Effect.uninterruptible(Effect.flatMap(Effect.fork(Effect.uninterruptible(save)), Fibers.exitOf))
-    const saving = Effect.forever(Effect.zipRight(Queue.take(requests), apart))
-    yield* Effect.forkScoped(Effect.interruptible(saving))
-    return { request: () => void Queue.unsafeOffer(requests, undefined), failure: () => failure }
+    const apart = Effect.uninterruptible(
+      Effect.flatMap(Microtask.forkChild(Effect.uninterruptible(save)), Microtask.awaitFiber)
+    )
+    const saving = Microtask.forever(Effect.andThen(Queue.take(requests), apart))
+    yield* Microtask.forkScoped(Effect.interruptible(saving))
+    return { request: () => void Queue.offerUnsafe(requests, undefined), failure: () => failure }
   })

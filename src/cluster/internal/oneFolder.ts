@@ -37,7 +37,7 @@ export const inOneFolder = (path: string, disk = nodeFileSystem): Effect.Effect<
       isSame === undefined ? disk.mkdir(folder) : folder === file ? undefined : createInside(disk, folder)
     const storage = makeFile({ directory: file }, { ...disk, mkdir })
     const pin = Effect.suspend(() =>
-      isSame === undefined ? Effect.map(Scope.extend(pinFolder(file), scope), (one) => isSame = one) : Effect.void
+      isSame === undefined ? Effect.map(Scope.provide(pinFolder(file), scope), (one) => isSame = one) : Effect.void
     )
     const check = Effect.suspend(() =>
       isSame?.() === false
@@ -46,6 +46,6 @@ export const inOneFolder = (path: string, disk = nodeFileSystem): Effect.Effect<
     )
     // the folder may also be replaced during the opening. After that, the lock of the journal notices it
     const open: StorageService["open"] = (options) =>
-      check.pipe(Effect.zipRight(storage.open(options)), Effect.zipLeft(check), Effect.zipLeft(pin))
+      check.pipe(Effect.andThen(storage.open(options)), Effect.tap(check), Effect.tap(pin))
     return { ...storage, open }
   })

@@ -6,6 +6,6 @@ import * as Option from "effect/Option"
  * Says that the layers of an application are built for something other than serving. For a `test` its actors run in memory. For a
  * `deploy check` its node reads the real store, and hosts no actor.
  */
-export class Purpose extends Context.Tag("synod/internal/Purpose")<Purpose, "test" | "deploy check">() {}
+export class Purpose extends Context.Service<Purpose, "test" | "deploy check">()("synod/internal/Purpose") {}
 
 export const purpose = Effect.map(Effect.serviceOption(Purpose), Option.getOrUndefined)

@@ -5,12 +5,12 @@
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import { sequential } from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Queue from "effect/Queue"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
-import * as Fibers from "../../edition/Fibers.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import { interrupt } from "../../fibers/resumption.js"
 import { areSame } from "../../services/consensus/internal/replica/members/nodeDeclaration.js"
 import type { Use } from "../../services/internal/types.js"
 import type { Membership } from "./membership.js"
@@ -19,7 +19,7 @@ interface Instance<S> {
   readonly members: ReadonlyArray<NodeId>
   readonly service: S
   /** It has the calls too, so they end before the service does. */
-  readonly scope: Scope.CloseableScope
+  readonly scope: Scope.Closeable
   /** Set while the instance is being replaced. It completes when that has succeeded or failed. */
   replacement: Deferred.Deferred<void> | undefined
   isClosing: boolean
@@ -33,12 +33,12 @@ export const rebuilding = <S, E, R>(
   onFailure: (cause: Cause.Cause<E>) => Effect.Effect<void>
 ): Effect.Effect<Use<S>, E, R | Scope.Scope> =>
   Effect.gen(function*() {
-    const instances = yield* Scope.fork(yield* Effect.scope, sequential)
+    const instances = yield* Scope.fork(yield* Effect.scope, "sequential")
     // a node that is joining is not yet among the members that it knows
     const wanted = () => [...new Set([...membership.present, self])].sort()
     const open = Effect.gen(function*() {
-      const [members, scope] = [wanted(), yield* Scope.fork(instances, sequential)]
-      const service = yield* Effect.onError(Scope.extend(start(members), scope), () => Scope.close(scope, Exit.void))
+      const [members, scope] = [wanted(), yield* Scope.fork(instances, "sequential")]
+      const service = yield* Effect.onError(Scope.provide(start(members), scope), () => Scope.close(scope, Exit.void))
       const instance: Instance<S> = { members, service, scope, replacement: undefined, isClosing: false }
       return instance
     })
@@ -52,16 +52,16 @@ export const rebuilding = <S, E, R>(
         former.isClosing = true
         return Effect.uninterruptible(Scope.close(former.scope, Exit.void))
       }).pipe(
-        Effect.zipRight(Effect.map(open, (next) => void (present = next))),
+        Effect.andThen(Effect.map(open, (next) => void (present = next))),
         Effect.ensuring(Deferred.succeed(replacement, undefined))
       )
     })
-    const changes = yield* Queue.sliding<void>(1)
-    yield* membership.follow(() => Effect.sync(() => void Queue.unsafeOffer(changes, undefined)))
-    yield* Effect.forever(Effect.zipRight(Queue.take(changes), replace)).pipe(
-      Effect.catchAllCause((cause) => Cause.isInterruptedOnly(cause) ? Effect.void : onFailure(cause)),
+    const changes = yield* Microtask.queue<void>({ capacity: 1, strategy: "sliding" })
+    yield* membership.follow(() => Effect.sync(() => void Queue.offerUnsafe(changes, undefined)))
+    yield* Microtask.forever(Effect.andThen(Queue.take(changes), replace)).pipe(
+      Effect.catchCause((cause) => Cause.hasInterruptsOnly(cause) ? Effect.void : onFailure(cause)),
       Effect.interruptible,
-      Effect.forkScoped
+      Microtask.forkScoped
     )
     return useOf(() => present)
   })
@@ -72,13 +72,13 @@ const useOf = <S>(present: () => Instance<S>): Use<S> => (call) =>
       const instance = present()
       if (!instance.isClosing) {
         const exit = yield* Effect.acquireUseRelease(
-          Effect.forkIn(Effect.interruptible(call(instance.service)), instance.scope),
-          (fiber) => Fibers.exitOf(fiber),
-          (fiber) => Effect.zipRight(Effect.sync(() => Fibers.interrupt(fiber)), Fibers.exitOf(fiber))
+          Microtask.forkIn(Effect.interruptible(call(instance.service)), instance.scope),
+          (fiber) => Microtask.awaitFiber(fiber),
+          (fiber) => Effect.andThen(Effect.sync(() => interrupt(fiber)), Microtask.awaitFiber(fiber))
         )
         if (Exit.isSuccess(exit) || !instance.isClosing) return yield* exit
       }
-      if (instance.replacement !== undefined) yield* Deferred.await(instance.replacement)
+      if (instance.replacement !== undefined) yield* Microtask.awaitDeferred(instance.replacement)
       // the node stops, or has failed to start the service again
       if (present() === instance) return yield* call(instance.service)
     }

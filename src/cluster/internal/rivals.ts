@@ -7,6 +7,8 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { acceptedTokens } from "../../node/internal/identity/policy.js"
 import type { Listing } from "../../services/consensus/internal/replica/members/machines.js"
 import * as NodeDeclaration from "../../services/consensus/internal/replica/members/nodeDeclaration.js"
@@ -21,9 +23,9 @@ import { advance, type Peer, problemOf } from "./rivalry.js"
 import type { InvalidSettings } from "./settings/settings.js"
 
 /** The tokens that an operator has given to this node. Simulated nodes share a process, so each is given its own. */
-export class Tokens extends Context.Reference<Tokens>()("synod/internal/Tokens", {
+export const Tokens = Context.Reference("synod/internal/Tokens", {
   defaultValue: (): () => ReadonlyArray<string> => acceptedTokens
-}) {}
+})
 
 const ifUnreadable = `this release cannot read journal-${rivalsJournal}, which lists the peers that have other data ` +
   "under the name of this cluster. Run the release that wrote it"
@@ -132,15 +134,17 @@ export const guardAgainstRivals = (
             `synod: ${plan.id} serves again: the other cluster of the same name has given up its data, or an operator ` +
               "has chosen the data of this one"
           )
-          : Effect.logError(`synod: ${plan.id}: ${problem}`)
+          : ObservedLog.error(`synod: ${plan.id}: ${problem}`)
       }
       const unrecorded = failure && `${plan.id} cannot record in its folder which peers belong to another cluster of ` +
           `the same name, and keeps trying: ${failure}`
       services.problems.set("rivals", unrecorded)
-      if (failure !== undefined && failure !== before.failure) yield* Effect.logWarning(`synod: ${unrecorded}`)
+      if (failure !== undefined && failure !== before.failure) yield* ObservedLog.warning(`synod: ${unrecorded}`)
     })
     yield* round
-    yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(round, lostAfter / looksUntilLost))))
+    yield* Microtask.forkScoped(
+      Effect.interruptible(Microtask.forever(Effect.delay(round, lostAfter / looksUntilLost)))
+    )
     return {
       ...consensus,
       replicate: (machine) =>

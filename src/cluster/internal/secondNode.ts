@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { resolve } from "node:path"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { formatAddress } from "../input/address.js"
 import { describeDatabase, type Plan } from "./settings/plan.js"
 
@@ -39,7 +40,7 @@ export const register = (plan: Plan): Effect.Effect<void, never, Scope.Scope> =>
     const resources = resourcesOf(plan)
     if (resources.length === 0) return
     const problem = plan.hasFreshName ? secondNode(plan) : undefined
-    if (problem !== undefined) yield* Effect.logWarning(`synod: ${problem}`)
+    if (problem !== undefined) yield* ObservedLog.warning(`synod: ${problem}`)
     registered.set(plan, resources)
     yield* Effect.acquireRelease(
       Effect.sync(() => running().add(resources)),

@@ -6,6 +6,8 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as NodeId from "../../core/NodeId.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import type { Administered } from "../../services/consensus/internal/replica/members/changes.js"
 import {
   CurrentSiblings,
@@ -37,7 +39,7 @@ const lookMillis = 1_000
 const [offerMillis, offersAlone] = [250, 12]
 
 const repeatedly = (look: Effect.Effect<void>) =>
-  Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(look, lookMillis))))
+  Microtask.forkScoped(Effect.interruptible(Microtask.forever(Effect.delay(look, lookMillis))))
 
 /** Those with a leader come first. A replica that restarts or has stopped reports term 0, and is left out. */
 const begunIn = ({ machines }: Listing): ReadonlyArray<Begun> =>
@@ -98,10 +100,10 @@ export const coordinate = (
           register: (one) => newcomer = one
         }
         const replica = yield* Effect.provideService(consensus.replicate(machine), CurrentSiblings, siblings)
-        yield* Effect.forkScoped(Effect.interruptible(offerVoters(node, consensus, newcomer!)))
+        yield* Microtask.forkScoped(Effect.interruptible(offerVoters(node, consensus, newcomer!)))
         // the first command may follow the first election at once, so the record does not wait for the next inventory
         const led = Stream.filter(replica.statusChanges, ({ leader }) => leader !== undefined)
-        yield* Effect.forkScoped(Effect.interruptible(Effect.map(Stream.runHead(led), pastData.refresh)))
+        yield* Microtask.forkScoped(Effect.interruptible(Effect.map(Stream.runHead(led), pastData.refresh)))
         return replica
       })
     const obstacleTo = (change: MemberChange) =>
@@ -173,7 +175,7 @@ const admission = (
         if (isOver) asking.delete(other)
         if (problem === undefined || request.isLogged) continue
         request.isLogged = true
-        yield* Effect.logWarning(`synod: ${problem}`)
+        yield* ObservedLog.warning(`synod: ${problem}`)
       }
     }))
     return (other, machine) => {

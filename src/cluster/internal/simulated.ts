@@ -20,24 +20,21 @@ export interface Controls {
  * The simulator and `TestCluster` give this to each of their nodes. A `Network` or `Storage` of an application never
  * changes a plan.
  */
-export class SimulatedNode extends Context.Tag("synod/internal/SimulatedNode")<
-  SimulatedNode,
-  {
-    readonly name: string
-    /** Whether this is a second process under the name of a node. */
-    readonly isTwin?: boolean | undefined
-    readonly network: NetworkService
-    readonly storage: StorageService
-    /** A simulation cannot wait for `import()`, so the simulator has loaded all algorithms. */
-    readonly algorithmOf?: ((plan: Plan) => Algorithm) | undefined
-    /** The members, if the test has started them together. */
-    readonly peers?: ReadonlyArray<string> | undefined
-    /** The setting `join` for these `peers`. */
-    readonly joins?: boolean | undefined
-    readonly onStart?: ((controls: Controls) => void) | undefined
-    /** Registers what ends a service without its orderly stop. Only a test outside the simulator needs it. */
-    readonly onKill?: ((end: Effect.Effect<void>) => void) | undefined
-  }
->() {}
+export class SimulatedNode extends Context.Service<SimulatedNode, {
+  readonly name: string
+  /** Whether this is a second process under the name of a node. */
+  readonly isTwin?: boolean | undefined
+  readonly network: NetworkService
+  readonly storage: StorageService
+  /** A simulation cannot wait for `import()`, so the simulator has loaded all algorithms. */
+  readonly algorithmOf?: ((plan: Plan) => Algorithm) | undefined
+  /** The members, if the test has started them together. */
+  readonly peers?: ReadonlyArray<string> | undefined
+  /** The setting `join` for these `peers`. */
+  readonly joins?: boolean | undefined
+  readonly onStart?: ((controls: Controls) => void) | undefined
+  /** Registers what ends a service without its orderly stop. Only a test outside the simulator needs it. */
+  readonly onKill?: ((end: Effect.Effect<void>) => void) | undefined
+}>()("synod/internal/SimulatedNode") {}
 
 export const simulatedNode = Effect.map(Effect.serviceOption(SimulatedNode), Option.getOrUndefined)

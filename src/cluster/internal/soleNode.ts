@@ -13,7 +13,7 @@ import { InvalidSettings } from "./settings/settings.js"
 
 type Kind = "ClusterNode" | "ActorNode"
 
-class Graph extends Context.Tag("synod/internal/LayerGraph")<Graph, Array<Kind>>() {}
+class Graph extends Context.Service<Graph, Array<Kind>>()("synod/internal/LayerGraph") {}
 
 const graph = Layer.effect(Graph, Effect.sync(() => []))
 
@@ -31,7 +31,7 @@ const realNodeIn = (use: string) =>
 /** Several `ActorNode`s may share a graph: they have no layers above them that belong to one node. */
 export const soleNode = (kind: Kind): Layer.Layer<never, InvalidSettings> =>
   Layer.provide(
-    Layer.scopedDiscard(Effect.flatMap(Graph, (nodes) => {
+    Layer.effectDiscard(Effect.flatMap(Graph, (nodes) => {
       const enter = Effect.flatMap(purpose, (use) => {
         if (kind === "ClusterNode" && use !== undefined) return new InvalidSettings({ problems: [realNodeIn(use)] })
         const other = nodes.find((one) => one === "ClusterNode" || kind === "ClusterNode")

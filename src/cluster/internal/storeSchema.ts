@@ -1,7 +1,7 @@
 /** Applies the rules of `StoreChoice` to a schema. Import this file dynamically, since it loads the driver. */
 import * as PgClients from "@effect/sql-pg/PgClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import type { SqlError } from "effect/sql/SqlError"
 import { shown } from "../../core/internal/settingText.js"
 import { reading, type Row, text } from "../../postgres/columns.js"
 import { layerClient } from "../../postgres/connect.js"

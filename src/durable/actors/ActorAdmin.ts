@@ -4,10 +4,10 @@
  *
  * @since 0.4.0
  */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
-import type { HttpServerResponse } from "@effect/platform/HttpServerResponse"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
+import type { HttpServerResponse } from "effect/http/HttpServerResponse"
 import * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
 import type { Scope } from "effect/Scope"
@@ -104,7 +104,7 @@ export const serve = (
  * @category layers
  */
 export const layer = (options: ServerOptions): Layer.Layer<never, ActorAdminError, DurableActors> =>
-  Layer.scopedDiscard(serve(options))
+  Layer.effectDiscard(serve(options))
 
 const loaded = Effect.promise(() => import("./internal/admin/operated.js"))
 

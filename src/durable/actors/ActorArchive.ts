@@ -26,6 +26,7 @@ import * as Stream from "effect/Stream"
 import { resolve } from "node:path"
 import type { ActorArchiveError } from "../../cluster/internal/backup/error.js"
 import * as Files from "../../cluster/internal/backup/files.js"
+import * as OldStream from "../../old/Stream.js"
 import { bytesOfBackup, recordIfComplete } from "./internal/stores/archive/backup.js"
 import { exportOf } from "./internal/stores/archive/export.js"
 import { importInto } from "./internal/stores/archive/import.js"
@@ -98,7 +99,7 @@ export const backupFile = (
   path: string,
   options: BackupOptions = {}
 ): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore> =>
-  Effect.zipRight(Files.write(path, bytesOfBackup(options)), recordIfComplete(options))
+  Effect.andThen(Files.write(path, bytesOfBackup(options)), recordIfComplete(options))
 
 /**
  * Lets hosts serve a sealed store again, and returns whether it was sealed. This cancels a move, or accepts that
@@ -119,10 +120,11 @@ export const unseal: Effect.Effect<boolean, ActorArchiveError | ActorStoreError,
  * @since 0.3.0
  * @category export
  */
-export const exportStream: Stream.Stream<Uint8Array, ActorArchiveError | ActorStoreError, ActorStore> = Stream.flatMap(
-  ActorStore,
-  exportOf
-)
+export const exportStream: Stream.Stream<Uint8Array, ActorArchiveError | ActorStoreError, ActorStore> = OldStream
+  .flatMap(
+    ActorStore,
+    exportOf
+  )
 
 /**
  * Writes an archive into a file, which only its owner may read. An existing file is replaced when the new one is whole
@@ -201,5 +203,5 @@ export const importFile: {
     Effect.promise(() => import("../../cluster/internal/backup/open.js")),
     ({ openBackup }) => openBackup(resolve(path), "application", "once")
   )
-  return importStream(Stream.unwrapScoped(open), options)
+  return importStream(Stream.unwrap(open), options)
 }

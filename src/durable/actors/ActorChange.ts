@@ -24,10 +24,10 @@
  *
  * @since 0.4.0
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
-import { edition } from "../../edition/Schemas.js"
 import type { Edition } from "../../network/codec/description/editions.js"
+import { edition } from "../../network/codec/tree/Schemas.js"
 import { InvalidDescription } from "../../network/SchemaChange.js"
 import {
   type Difference,
@@ -78,14 +78,14 @@ const Stage = Schema.Struct({
 })
 const Stored = Schema.Struct({
   synod: Schema.Literal("actors/1"),
-  effect: Schema.Literal(3, 4),
+  effect: Schema.Literals([3, 4]),
   types: Schema.Array(
     Schema.Struct({
       name: Schema.String,
       stages: Schema.NonEmptyArray(Stage),
       // a saved description may not say which classes are jobs
       jobs: Schema.optional(Schema.Array(Schema.String)),
-      indexes: Schema.optional(Schema.Array(Schema.Tuple(Schema.String, Schema.String)))
+      indexes: Schema.optional(Schema.Array(Schema.Tuple([Schema.String, Schema.String])))
     })
   )
 })
@@ -140,7 +140,7 @@ const chainsOf = (release: Release): readonly [ReadonlyMap<string, Described>, E
     }))
     return [chains, json.effect] as const
   }
-  return Either.getOrThrowWith(Either.try(read), (error) => new InvalidDescription({ reason: textOf(error) }))
+  return Result.getOrThrowWith(Result.try(read), (error) => new InvalidDescription({ reason: textOf(error) }))
 }
 
 const levels: ReadonlyArray<Level> = ["NeedsMigration", "OneWay", "Safe"]

@@ -38,10 +38,10 @@
  *
  * @since 0.2.0
  */
-import { Persisted } from "@effect/cluster/ClusterSchema"
-import * as Entity from "@effect/cluster/Entity"
-import type * as Envelope from "@effect/cluster/Envelope"
-import { Sharding } from "@effect/cluster/Sharding"
+import { Persisted } from "effect/cluster/ClusterSchema"
+import * as Entity from "effect/cluster/Entity"
+import type * as Envelope from "effect/cluster/Envelope"
+import { Sharding } from "effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -52,6 +52,7 @@ import { ActorTerminated, AskTimeout, MailboxFull } from "../../actor/ActorError
 import { ActorSystem } from "../../actor/ActorSystem.js"
 import * as Mailbox from "../../actor/Mailbox.js"
 import * as Supervision from "../../actor/Supervision.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import * as EntityActor from "../../services/effect-cluster/internal/entityActor.js"
 import { Occupy } from "../../services/effect-cluster/internal/occupancy.js"
 import type { AnyRpc } from "../../services/effect-cluster/internal/rpc.js"
@@ -94,7 +95,7 @@ declare const register: Sharding["Type"]["registerEntity"]
  * @category models
  */
 export type Needs<Rpcs extends AnyRpc> = Exclude<
-  Effect.Effect.Context<ReturnType<typeof register<string, Rpcs, Entity.HandlersFrom<Rpcs>, never>>>,
+  Effect.Services<ReturnType<typeof register<string, Rpcs, Entity.HandlersFrom<Rpcs>, never>>>,
   Scope.Scope
 >
 
@@ -140,7 +141,7 @@ export interface Options {
   /** Maximum number of requests that one entity handles or that wait for it. Defaults to 1,024. */
   readonly mailboxCapacity?: number | undefined
   /** An entity without work stops after this time. Defaults to `entityMaxIdleTime` of the `ShardingConfig`. */
-  readonly maxIdleTime?: Duration.DurationInput | undefined
+  readonly maxIdleTime?: Duration.Input | undefined
 }
 
 type Local = Scope.Scope | Entity.CurrentAddress | Entity.CurrentRunnerAddress
@@ -180,12 +181,12 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
   const mailbox = Mailbox.bounded(mailboxCapacity)
   const messages = messagesOf(entity.protocol.requests.keys(), behavior.messages)
   const persisted = persistedOf(entity.protocol.requests.values())
-  const build = (stops: Map<string, Effect.Latch>) =>
+  const build = (stops: Map<string, Microtask.Latch>) =>
     Effect.gen(function*() {
       // the package starts an idle entity again while it still stops, and `stopping` may save what `initial` loads
       const { entityId } = yield* Entity.CurrentAddress
       yield* stops.get(entityId)?.await ?? Effect.void
-      const stopped = Effect.unsafeMakeLatch()
+      const stopped = new Microtask.Latch()
       yield* Effect.addFinalizer(() => {
         if (stops.get(entityId) === stopped) stops.delete(entityId)
         return stopped.open
@@ -200,7 +201,7 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
     })
   // no sender knows the further request
   const served = Entity.fromRpcGroup(entity.type, entity.protocol.add(Occupy)) as unknown as typeof entity
-  return Layer.scopedDiscard(
+  return Layer.effectDiscard(
     Effect.flatMap(Sharding, (sharding) =>
       sharding.registerEntity(served, build(new Map()), {
         mailboxCapacity,
@@ -267,7 +268,7 @@ export const layerDurable = <Type extends string, Rpcs extends AnyRpc, M extends
       ]))
       return handlers as unknown as Entity.HandlersFrom<Rpcs> // `Serves` has compared the types
     })
-  return Layer.scopedDiscard(Effect.gen(function*() {
+  return Layer.effectDiscard(Effect.gen(function*() {
     yield* refOf("") // a type that the node lacks is refused now, and not at the first request
     // calls that wait at the same time have no order
     const options = { mailboxCapacity, maxIdleTime, concurrency: 1, disableFatalDefects: true }

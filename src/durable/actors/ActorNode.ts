@@ -18,8 +18,8 @@ import { chooseCallerPlan, choosePlan } from "../../cluster/internal/settings/ch
 import { type InvalidSettings, names, prerequisites, type Settings } from "../../cluster/internal/settings/settings.js"
 import { SimulatedNode } from "../../cluster/internal/simulated.js"
 import { soleNode } from "../../cluster/internal/soleNode.js"
-import { provideMerge } from "../../edition/Layers.js"
-import * as Requests from "../../edition/Requests.js"
+import { buildFresh } from "../../fibers/Instances.js"
+import * as Requests from "../../fibers/Requests.js"
 import type { NetworkListenError } from "../../network/Network.js"
 import type { StartError } from "../../services/consensus/ReplicatedStateMachine.js"
 import { layerMemoryWith } from "./ActorStore.js"
@@ -87,19 +87,19 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
   // invalid types and limits throw here, and not when the layer is built
   DurableActors.layer(behaviors, limits)
   const actorsOn = (node: Parts) =>
-    provideMerge(
+    Layer.provideMerge(
       DurableActors.layer(behaviors, {
         ...limits,
         ...timesOf(options, node),
         release: options.release ?? node.plan.release
       }),
-      Layer.scoped(ActorStore, storeOn(node, options.partitions))
+      Layer.effect(ActorStore, storeOn(node, options.partitions))
     )
-  const onOwnNode = Layer.scopedContext(Effect.gen(function*() {
+  const onOwnNode = Layer.effectContext(Effect.gen(function*() {
     const plan = yield* choosePlan(options, chooseSchema)
     yield* admitActorStore(plan, "ActorNode")
     const node = yield* ownNode(plan)
-    return yield* Effect.zipLeft(startOn(node, actorsOn(node)), serveOperators(node))
+    return yield* Effect.tap(startOn(node, actorsOn(node)), serveOperators(node))
   }))
   const onClusterNode = (node: Parts) =>
     Effect.gen(function*() {
@@ -114,14 +114,14 @@ export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unkn
     if (use !== undefined) {
       const store: Layer.Layer<ActorStore, StoreError> = use === "test"
         ? layerMemoryWith({ partitions: 1 })
-        : Layer.scoped(ActorStore, visitStore(options))
-      return provideMerge(DurableActors.layer(behaviors, limits), store)
+        : Layer.effect(ActorStore, visitStore(options))
+      return Layer.provideMerge(DurableActors.layer(behaviors, limits), store)
     }
     return Option.isSome(provided)
-      ? Layer.scopedContext(onClusterNode(provided.value))
+      ? Layer.effectContext(onClusterNode(provided.value))
       : Layer.provide(onOwnNode, soleNode("ActorNode"))
   }
-  return Layer.unwrapEffect(Effect.zipWith(purpose, Effect.serviceOption(NodeParts), choose))
+  return Layer.unwrap(Effect.zipWith(purpose, Effect.serviceOption(NodeParts), choose))
 }
 
 /**
@@ -177,16 +177,16 @@ export const layerCaller = <const Types extends ReadonlyArray<Type<never>>>(
   // invalid types and limits throw here, and not when the layer is built
   callerWith(timesOf(options))
   const callerOn = (node: Parts) =>
-    provideMerge(callerWith(timesOf(options, node)), Layer.scoped(ActorStore, storeOn(node)))
-  const onOwnNode = Layer.scopedContext(Effect.gen(function*() {
+    Layer.provideMerge(callerWith(timesOf(options, node)), Layer.effect(ActorStore, storeOn(node)))
+  const onOwnNode = Layer.effectContext(Effect.gen(function*() {
     const plan = yield* chooseCallerPlan(options, chooseSchema)
     // a `TestCluster` makes each of its nodes a member
     if (plan.store._tag === "Raft" && !plan.store.nodes.includes(plan.id)) {
-      const store = Layer.scoped(ActorStore, atMembers(plan, plan.store.nodes))
-      return yield* Requests.outside(Layer.build(provideMerge(callerWith(timesOf(plan)), store)))
+      const store = Layer.effect(ActorStore, atMembers(plan, plan.store.nodes))
+      return yield* Requests.outside(buildFresh(Layer.provideMerge(callerWith(timesOf(plan)), store)))
     }
     const node = yield* ownNode(plan)
-    return yield* Effect.zipLeft(startOn(node, callerOn(node)), serveOperators(node))
+    return yield* Effect.tap(startOn(node, callerOn(node)), serveOperators(node))
   }))
   const onClusterNode = (node: Parts) =>
     Effect.gen(function*() {
@@ -199,12 +199,12 @@ export const layerCaller = <const Types extends ReadonlyArray<Type<never>>>(
     use: typeof Purpose.Service | undefined,
     provided: Option.Option<Parts>
   ): ReturnType<typeof layerCaller<Types>> => {
-    if (use === "test") return Layer.scopedContext(Effect.fail(refusal(callerInTest)))
+    if (use === "test") return Layer.effectContext(Effect.fail(refusal(callerInTest)))
     return Option.isSome(provided)
-      ? Layer.scopedContext(onClusterNode(provided.value))
+      ? Layer.effectContext(onClusterNode(provided.value))
       : Layer.provide(onOwnNode, soleNode("ActorNode"))
   }
-  return Layer.unwrapEffect(Effect.zipWith(purpose, Effect.serviceOption(NodeParts), choose))
+  return Layer.unwrap(Effect.zipWith(purpose, Effect.serviceOption(NodeParts), choose))
 }
 
 const callerInTest = "ActorNode.layerCaller would call real hosts in this test. Pass ActorNode.layer with the handlers"
@@ -222,7 +222,7 @@ const startOn = <A, E, R>(node: Parts, layerOfActors: Layer.Layer<A | DurableAct
   Effect.gen(function*() {
     const services = yield* node.services.attach(
       declaration,
-      Requests.outside(Layer.build(layerOfActors)), // a request that starts the node may be in a transaction
+      Requests.outside(buildFresh(layerOfActors)), // a request that starts the node may be in a transaction
       (built) => Effect.succeed(reportingOf(Context.get(built, DurableActors.DurableActors)))
     )
     const test = Option.getOrUndefined(yield* Effect.serviceOption(SimulatedNode))

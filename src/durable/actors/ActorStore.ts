@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Replicas from "../../cluster/internal/members.js"
 import * as NodeId from "../../core/NodeId.js"
-import { onEach } from "../../edition/Instances.js"
+import { onEach } from "../../fibers/Instances.js"
 import * as Network from "../../network/Network.js"
 import { Consensus, type StartError } from "../../services/consensus/ReplicatedStateMachine.js"
 import { makeMemory } from "./internal/stores/memory.js"
@@ -83,7 +83,7 @@ export const layerMemory: Layer.Layer<ActorStore> = Layer.orDie(layerMemoryWith(
 export const layerConsensusWith = (
   options: Options
 ): Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network.Network> =>
-  Layer.scoped(
+  Layer.effect(
     ActorStore,
     makeReplicated(
       Effect.flatMap(Consensus, (consensus) => consensus.replicate(memoryMachine)),
@@ -141,7 +141,7 @@ export interface RemoteOptions {
 export const layerRemote = (
   { node, replicas }: RemoteOptions
 ): Layer.Layer<ActorStore, ActorStoreError | Network.NetworkJoinError, Network.Network> =>
-  Layer.scoped(ActorStore, makeRemote(node, replicas))
+  Layer.effect(ActorStore, makeRemote(node, replicas))
 
 /**
  * Lists the nodes that have a replica of the store. Without a majority, this node lists those that it knows. The list is

@@ -21,7 +21,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { onEach } from "../../edition/Instances.js"
+import { onEach } from "../../fibers/Instances.js"
 import type { Network } from "../../network/Network.js"
 import { replicate } from "../../services/consensus/DiskState.js"
 import { Consensus, type StartError } from "../../services/consensus/ReplicatedStateMachine.js"
@@ -47,7 +47,7 @@ import { makeReplicated } from "./internal/stores/replicated.js"
 export const layerWith = (
   options: Options
 ): Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network> =>
-  Layer.scoped(
+  Layer.effect(
     ActorStore,
     makeReplicated(
       Effect.flatMap(Consensus, (consensus) => replicate(consensus, machineName, diskMachine)),

@@ -6,11 +6,13 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Stream from "effect/Stream"
+import type * as Stream from "effect/Stream"
 import type { NeedsOf } from "../../actor/declare/internal/types.js"
 import type { Description } from "../../cluster/contract/actors/data.js"
 import { purpose } from "../../cluster/internal/purpose.js"
+import { buildFresh } from "../../fibers/Instances.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
+import * as OldStream from "../../old/Stream.js"
 import type { OutcomeUnknown } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Ref } from "./DurableActor.js"
 import type { SteeringError } from "./internal/attachments.js"
@@ -67,15 +69,15 @@ const layerOf = <List extends ReadonlyArray<Type<never> | AnyBehavior>>(
   const twice = list.find(({ name }, i) => list.findIndex((other) => other.name === name) < i)
   if (twice !== undefined) throw new RangeError(`durable actors: two types have the name ${JSON.stringify(twice.name)}`)
   const settings = settingsOf(options)
-  return Layer.scopedContext(Effect.flatMap(purpose, (use) => {
+  return Layer.effectContext(Effect.flatMap(purpose, (use) => {
     // a release that is only being checked must run no actor
-    if (isHost && use === "deploy check") return Layer.build(layerOf(list, options, false))
+    if (isHost && use === "deploy check") return buildFresh(layerOf(list, options, false))
     let services = Context.empty()
     const attach = (node: Node, mode: Mode) => services = attachedServices(list, { node: Effect.succeed(node), mode })
     const inbox = isHost ? inboxOf({ types }) : undefined
     const checked = inbox === undefined ? Effect.void : Effect.flatMap(ActorStore, inbox.checkStart)
     return Effect.map(
-      Effect.zipRight(checked, make(types, settings, isHost, attach)),
+      Effect.andThen(checked, make(types, settings, isHost, attach)),
       // each attachment adds the services that its type declares
       (node) => Context.add(services as Context.Context<Provided<List[number]>>, DurableActors, node)
     )
@@ -154,7 +156,7 @@ export const health: Effect.Effect<Health, never, DurableActors> = Effect.map(Du
  * @category inspection
  */
 export const ids = (type: Type<never>): Stream.Stream<string, ActorStoreError, DurableActors> =>
-  Stream.flatMap(DurableActors, (node) => inspection.ids(node, type.name))
+  OldStream.flatMap(DurableActors, (node) => inspection.ids(node, type.name))
 
 /**
  * Lists the reminders of all actors, in no order.
@@ -162,7 +164,7 @@ export const ids = (type: Type<never>): Stream.Stream<string, ActorStoreError, D
  * @since 0.3.0
  * @category inspection
  */
-export const reminders: Stream.Stream<inspection.Reminder, ActorStoreError, DurableActors> = Stream.flatMap(
+export const reminders: Stream.Stream<inspection.Reminder, ActorStoreError, DurableActors> = OldStream.flatMap(
   DurableActors,
   inspection.reminders
 )
@@ -174,7 +176,7 @@ export const reminders: Stream.Stream<inspection.Reminder, ActorStoreError, Dura
  * @since 0.3.0
  * @category inspection
  */
-export const deadLetters: Stream.Stream<inspection.DeadLetter, ActorStoreError, DurableActors> = Stream.flatMap(
+export const deadLetters: Stream.Stream<inspection.DeadLetter, ActorStoreError, DurableActors> = OldStream.flatMap(
   DurableActors,
   inspection.deadLetters
 )
@@ -216,7 +218,7 @@ export const discard = (key: string): Effect.Effect<boolean, Refused | OutcomeUn
   Effect.flatMap(DurableActors, (node) => {
     const task = rowNamedBy(key)
     const removal: Effect.Effect<boolean, SteeringError> = task === undefined
-      ? Effect.zipRight(guardRepair(node, application, { action: "discard", key }), deploys.discard(node, key))
+      ? Effect.andThen(guardRepair(node, application, { action: "discard", key }), deploys.discard(node, key))
       : discardRow(node, task)
     return Effect.mapError(removal, (error) => {
       if (error._tag === "Refused" || error._tag === "OutcomeUnknown") return error
@@ -260,7 +262,7 @@ export const find = <S, Indexes, Name extends keyof Indexes & string>(
   options: NoInfer<queries.Options<Indexes[Name]>> = {}
 ): Stream.Stream<queries.Found<S>, ActorStoreError | QueryRefused, DurableActors> =>
   // they were decoded with the Schema of this type
-  Stream.flatMap(
+  OldStream.flatMap(
     DurableActors,
     (node) =>
       queries.find(node.env, listed(node, type), index, options) as Stream.Stream<never, ActorStoreError | QueryRefused>
@@ -273,7 +275,7 @@ export const find = <S, Indexes, Name extends keyof Indexes & string>(
  * @since 0.4.0
  * @category deploys
  */
-export const waitingMessages: Stream.Stream<deploys.WaitingMessage, ActorStoreError, DurableActors> = Stream.flatMap(
+export const waitingMessages: Stream.Stream<deploys.WaitingMessage, ActorStoreError, DurableActors> = OldStream.flatMap(
   DurableActors,
   deploys.waitingMessages
 )
@@ -289,7 +291,7 @@ export const keptStates = <S>(
   type: Type<never, S>
 ): Stream.Stream<deploys.KeptState<S>, ActorStoreError, DurableActors> =>
   // they were decoded with the Schema of this type
-  Stream.flatMap(
+  OldStream.flatMap(
     DurableActors,
     (node) => deploys.keptStates(node, listed(node, type)) as Stream.Stream<never, ActorStoreError>
   )
@@ -320,7 +322,7 @@ export const keptStates = <S>(
  * @category deploys
  */
 export const migrate = (type: Type<never>): Stream.Stream<deploys.MigrationStatus, never, DurableActors> =>
-  Stream.flatMap(DurableActors, (node) => deploys.migrate(node, listed(node, type)))
+  OldStream.flatMap(DurableActors, (node) => deploys.migrate(node, listed(node, type)))
 
 /**
  * Reads the progress of `migrate` from the store. It starts nothing.
@@ -387,7 +389,7 @@ export const resume = (target: Ref<never> | "store"): Change<boolean> =>
  */
 export const purge = (ref: Ref<never>): Change<void> =>
   Effect.flatMap(DurableActors, (node) =>
-    Effect.zipRight(
+    Effect.andThen(
       guardRepair(node, application, { action: "purge", type: ref.type, id: ref.id }),
       operatorOf(node, application).purge(ref)
     ))

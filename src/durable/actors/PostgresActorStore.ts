@@ -30,21 +30,22 @@
  * @since 0.3.0
  */
 import * as PgClients from "@effect/sql-pg/PgClient"
-import type { SqlClient } from "@effect/sql/SqlClient"
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
-import * as Duration from "effect/Duration"
+import type { ConfigError } from "effect/Config"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
+import * as Result from "effect/Result"
+import type { SqlClient } from "effect/sql/SqlClient"
 import { checkUntestedEffect } from "../../actor/internal/untestedEffect.js"
 import { defaultSchema } from "../../cluster/internal/settings/plan.js"
 import * as NodeId from "../../core/NodeId.js"
-import * as Sides from "../../edition/Sides.js"
-import * as Durations from "../../edition/time/Durations.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { configured } from "../../network/internal/config.js"
 import { beforeJoining } from "../../network/internal/tcp/Admission.js"
 import { Network } from "../../network/Network.js"
+import * as OldLayer from "../../old/Layer.js"
 import { Backlog } from "../../postgres/backlog.js"
 import { integer, onlyRow, reading, type Row } from "../../postgres/columns.js"
 import { layerClient } from "../../postgres/connect.js"
@@ -55,6 +56,7 @@ import { checkedSchema } from "../../postgres/schema.js"
 import { distrustingAfter, type Sessions, sessionsOf } from "../../postgres/sessions.js"
 import { identifier } from "../../postgres/sql.js"
 import { awaitDatabase, startMillisOf } from "../../postgres/start.js"
+import * as Durations from "../../time/Durations.js"
 import { checkPartitions } from "./internal/stores/arguments.js"
 import { assertKnown } from "./internal/stores/options.js"
 import { prepareJson } from "./internal/stores/postgres/json.js"
@@ -82,14 +84,14 @@ export interface Options {
    */
   readonly partitions?: number | undefined
   /** How long a statement may take. Defaults to 5 seconds. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /**
    * How long the start waits for a server that cannot be reached, is starting, is a standby or has too many connections.
    * With 0 it makes one attempt. Defaults to 1 minute.
    *
    * @since 0.5.0
    */
-  readonly startTimeout?: Duration.DurationInput | undefined
+  readonly startTimeout?: Duration.Input | undefined
 }
 
 /**
@@ -116,10 +118,10 @@ export interface Options {
 export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError, Network | PgClient> => {
   const node = NodeId.make(options.node)
   const { partitions: wanted, schema } = checked(options)
-  const timeoutMillis = Duration.toMillis(options.timeout ?? "5 seconds")
+  const timeoutMillis = clampedMillis(options.timeout ?? "5 seconds")
   if (!(timeoutMillis >= 1)) throw new RangeError(`${service}: timeout must be at least 1 ms`)
   const startMillis = startMillisOf(options.startTimeout)
-  return Layer.scoped(
+  return Layer.effect(
     ActorStore,
     Effect.gen(function*() {
       yield* checkUntestedEffect
@@ -128,8 +130,8 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
         beforeJoining(network, awaitDatabase(open(client, schema, wanted), startMillis)),
         startFailure
       )
-      if (Either.isLeft(found)) yield* Effect.logWarning(`${service}: ${sharing(Sides.left(found))}`)
-      const driver = Either.getOrUndefined(found)
+      if (Result.isFailure(found)) yield* ObservedLog.warning(`${service}: ${sharing(found.failure)}`)
+      const driver = Result.getOrUndefined(found)
       const budget = driver?.budget
       const backlog = new Backlog(identifier(schema), { hasLockTimeout: true })
       const runnerOn = (sessions: Sessions) =>
@@ -155,9 +157,9 @@ const open = (client: SqlClient, schema: string, wanted: number | undefined) =>
   Effect.gen(function*() {
     const sql = client.withoutTransforms()
     const found = yield* driverOf(client)
-    if (Either.isLeft(found)) yield* checkSharedClient(sql)
+    if (Result.isFailure(found)) yield* checkSharedClient(sql)
     const partitions = yield* prepare(sql, schema, wanted)
-    const trustedMillis = Either.isRight(found) ? 0 : yield* reading(
+    const trustedMillis = Result.isSuccess(found) ? 0 : yield* reading(
       sql.unsafe<Row>("SELECT setting FROM pg_settings WHERE name = 'statement_timeout'"),
       (rows) => integer(onlyRow(rows), "setting")
     )
@@ -183,7 +185,7 @@ const open = (client: SqlClient, schema: string, wanted: number | undefined) =>
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<ActorStore, ActorStoreError | ConfigError, Network | PgClient> => configured(options, layer)
 
 /**
@@ -202,10 +204,13 @@ export const layerConfig = (
  * @category layers
  */
 export const layerConnect = (
-  connection: PgClients.PgClientConfig,
+  connection: PgClients.PgPoolConfig,
   options: Options
 ): Layer.Layer<ActorStore, ActorStoreError, Network> =>
-  Layer.provide(layer(options), Layer.mapError(layerClient(connection, startMillisOf(options.startTimeout)), failure))
+  Layer.provide(
+    layer(options),
+    OldLayer.mapError(layerClient(connection, startMillisOf(options.startTimeout)), failure)
+  )
 
 /**
  * `layerConnect` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -222,8 +227,8 @@ export const layerConnect = (
  * @category layers
  */
 export const layerConnectConfig = (
-  connection: Config.Config.Wrap<PgClients.PgClientConfig>,
-  options: Config.Config.Wrap<Options>
+  connection: Config.Wrap<PgClients.PgPoolConfig>,
+  options: Config.Wrap<Options>
 ): Layer.Layer<ActorStore, ActorStoreError | ConfigError, Network> =>
   configured(connection, (client) => configured(options, (values) => layerConnect(client, values)))
 

@@ -8,18 +8,19 @@
  * @since 0.8.0
  */
 import * as PgClients from "@effect/sql-pg/PgClient"
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
+import { buildFresh } from "../../fibers/Instances.js"
 import { configured } from "../../network/internal/config.js"
 import { withTlsInOption } from "../../postgres/driver.js"
 import { withSharedClient } from "./internal/sharedClient.js"
 
-const sharedLayer = (config: PgClients.PgClientConfig) =>
-  Layer.scopedContext(Effect.flatMap(Layer.build(PgClients.layer(config)), withSharedClient))
+const sharedLayer = (config: PgClients.PgPoolConfig) =>
+  Layer.effectContext(Effect.flatMap(buildFresh(PgClients.layer(config)), withSharedClient))
 
 /**
  * `PgClient.layer`, with the protection that the URL, the option `ssl` and the variables of libpq ask for. It reads the
@@ -28,8 +29,8 @@ const sharedLayer = (config: PgClients.PgClientConfig) =>
  * @since 0.8.0
  * @category layers
  */
-export const layer = (config: PgClients.PgClientConfig): Layer.Layer<PgClients.PgClient | SqlClient, SqlError> =>
-  Layer.unwrapEffect(Effect.map(withTlsInOption(config), sharedLayer))
+export const layer = (config: PgClients.PgPoolConfig): Layer.Layer<PgClients.PgClient | SqlClient, SqlError> =>
+  Layer.unwrap(Effect.map(withTlsInOption(config), sharedLayer))
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables.
@@ -38,5 +39,5 @@ export const layer = (config: PgClients.PgClientConfig): Layer.Layer<PgClients.P
  * @category layers
  */
 export const layerConfig = (
-  config: Config.Config.Wrap<PgClients.PgClientConfig>
+  config: Config.Wrap<PgClients.PgPoolConfig>
 ): Layer.Layer<PgClients.PgClient | SqlClient, ConfigError | SqlError> => configured(config, layer)

@@ -5,19 +5,20 @@
  *
  * @since 0.7.0
  */
-import { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import type { Tagged } from "../../actor/Actor.js"
-import type { AnyDeferred, AnyWorkflow } from "../../edition/Workflows.js"
+import { clampedMillis } from "../../fibers/clamping.js"
 import { DurableActors } from "../actors/internal/node.js"
 import { assertKnown } from "../actors/internal/stores/options.js"
 import type { Behavior, Type } from "../actors/internal/types.js"
 import type { Item } from "../tasks/internal/options.js"
 import type { AddOptions, Address, Task } from "../tasks/Task.js"
+import type { AnyDeferred, AnyWorkflow } from "../workflows/internal/effectWorkflows.js"
 import { behaviorOf, inSchemaOf, insert } from "./internal/behavior.js"
 import { bodyOf } from "./internal/body.js"
 import { once as changeOnce } from "./internal/once.js"
@@ -36,7 +37,7 @@ export interface Options {
    * How long an empty inbox is left alone. One host of the cluster polls. Defaults to 50 milliseconds. After 10 seconds without
    * a row it is at least 500 milliseconds, until the next row.
    */
-  readonly pollInterval?: Duration.DurationInput | undefined
+  readonly pollInterval?: Duration.Input | undefined
 }
 
 /**
@@ -49,7 +50,7 @@ export interface Options {
  */
 export const actor = (options: Options = {}): Behavior<never, unknown, unknown, SqlClient> => {
   assertKnown("the SQL inbox", options, ["pollInterval"])
-  const millis = Duration.toMillis(options.pollInterval ?? 50)
+  const millis = clampedMillis(options.pollInterval ?? 50)
   if (!Number.isFinite(millis) || millis < 1) {
     throw new RangeError(`the SQL inbox: pollInterval must be finite and at least 1 ms, got ${millis}`)
   }

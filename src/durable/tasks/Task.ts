@@ -78,13 +78,13 @@ export interface Options<A, A0 = never> {
   /** The delays between the attempts. Its input is the error. Defaults to 20 attempts in about 12 minutes. */
   readonly retry?: Schedule.Schedule<unknown, unknown> | undefined
   /** An attempt that takes longer is interrupted, and has failed. Defaults to `jobTimeout`, which is 10 minutes. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /** How many of these tasks one host runs at once. Defaults to a share of `maxRunningJobs`. */
   readonly concurrency?: number | undefined
   /** The code never begins twice for one task. If it fails or its host is lost, the task becomes a dead letter. */
   readonly atMostOnce?: boolean | undefined
   /** How long `describe` knows that a key has succeeded or was cancelled. By default such a task leaves nothing. */
-  readonly retention?: Duration.DurationInput | undefined
+  readonly retention?: Duration.Input | undefined
   /** The present name of each field of the payload that had another, by its former path. */
   readonly renamed?: Readonly<Record<string, string>> | undefined
   /** The paths of the fields that the payload has lost. */
@@ -117,7 +117,7 @@ export type Status =
   | { readonly _tag: "Cancelled" }
   | { readonly _tag: "Unknown" }
 
-type Payload = Schema.Schema.Any | Schema.Struct.Fields
+type Payload = Schema.Top | Schema.Struct.Fields
 
 const optionNames = [
   "payload",
@@ -132,7 +132,7 @@ const optionNames = [
   "migration"
 ]
 
-const schemaOf = (title: string, payload: Payload): Schema.Schema.Any => {
+const schemaOf = (title: string, payload: Payload): Schema.Top => {
   if (Schema.isSchema(payload)) return payload
   if (typeof payload === "object" && payload !== null) return Schema.Struct(payload as Schema.Struct.Fields)
   throw new RangeError(`${title}: payload must be a Schema, or an object of Schemas`)
@@ -154,7 +154,7 @@ const migrationOf = (title: string, migration: Options<unknown, unknown>["migrat
  * @category constructors
  */
 export const make: {
-  <A, I, A0 = never>(name: string, options: { readonly payload: Schema.Schema<A, I> } & Options<A, A0>): Task<A>
+  <A, I, A0 = never>(name: string, options: { readonly payload: Schema.Codec<A, I> } & Options<A, A0>): Task<A>
   <Fields extends Schema.Struct.Fields, A0 = never>(
     name: string,
     options: { readonly payload: Fields } & Options<Schema.Struct<Fields>["Type"], A0>

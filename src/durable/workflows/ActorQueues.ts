@@ -4,9 +4,9 @@
  *
  * @since 0.6.0
  */
-import type { Services } from "../../edition/Queues.js"
 import type { Behavior } from "../actors/internal/types.js"
 import { behaviorOf } from "./internal/queues/behavior.js"
+import type { Services } from "./internal/queues/services.js"
 import { type Options, settingsOf } from "./internal/queues/settings.js"
 
 export type { Options } from "./internal/queues/settings.js"

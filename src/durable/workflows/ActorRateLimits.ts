@@ -4,9 +4,9 @@
  *
  * @since 0.6.0
  */
-import type { Services } from "../../edition/RateLimits.js"
 import type { Behavior } from "../actors/internal/types.js"
 import { RateLimit } from "./internal/rate-limits/RateLimit.js"
+import type { Services } from "./internal/rate-limits/services.js"
 import { attachment } from "./internal/rate-limits/store.js"
 
 /**

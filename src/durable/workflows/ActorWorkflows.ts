@@ -13,7 +13,6 @@ import type {
   RestartPreview
 } from "../../cluster/contract/actors/executions.js"
 import { Purpose } from "../../cluster/internal/purpose.js"
-import { type AnyWorkflow, nameOf, type WorkflowEngine, type WorkflowInstance } from "../../edition/Workflows.js"
 import {
   type ExecutionQuery,
   type Paging,
@@ -32,6 +31,7 @@ import type { Behavior } from "../actors/internal/types.js"
 import { behaviorOf } from "./internal/behavior.js"
 import { check as checkDeploy, type CheckOptions } from "./internal/deploys/check.js"
 import type { CheckReport } from "./internal/deploys/report.js"
+import { type AnyWorkflow, nameOf, type WorkflowEngine, type WorkflowInstance } from "./internal/effectWorkflows.js"
 import * as methods from "./internal/methods.js"
 import { type Options, settingsOf } from "./internal/settings.js"
 

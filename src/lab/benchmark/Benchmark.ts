@@ -81,11 +81,11 @@ export interface Options {
   /** The seed of the simulator. Defaults to 1. */
   readonly seed?: number | undefined
   /** The time that a simulated message takes, in whole milliseconds. Defaults to 5 ms. */
-  readonly delay?: Duration.DurationInput | undefined
+  readonly delay?: Duration.Input | undefined
   /** Defaults to 3, or to 1 in the simulator and with faults. */
   readonly rounds?: number | undefined
   /** Replaces the `duration` of the definition. */
-  readonly duration?: Duration.DurationInput | undefined
+  readonly duration?: Duration.Input | undefined
   /** Replaces the `load` of the definition. */
   readonly load?: Load | ReadonlyArray<Load> | undefined
   /** Called before each round. */

@@ -7,7 +7,7 @@
  * @since 0.1.0
  */
 import * as Data from "effect/Data"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { type Behavior, type Failure, later, make, type Success, type Tagged } from "../../actor/Actor.js"
@@ -20,8 +20,10 @@ import { isRequest } from "../../actor/internal/DeclaredFailures.js"
 import { Note } from "../../actor/internal/Envelope.js"
 import * as Mailbox from "../../actor/Mailbox.js"
 import type { Self } from "../../actor/Self.js"
-import * as Clocks from "../../edition/Clocks.js"
-import * as Durations from "../../edition/time/Durations.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as Clocks from "../../time/Clocks.js"
+import * as Durations from "../../time/Durations.js"
 
 /**
  * Actors count as idle after this number of turns of the event loop without a ready actor. A fiber that passes on work
@@ -40,11 +42,11 @@ const mostRounds = 2_000
 export const settle: Effect.Effect<void, never, ActorSystem.ActorSystem> = Effect.gen(function*() {
   const { stats, tree } = yield* ActorSystem.ActorSystem
   const { later: turn } = yield* Dispatcher
-  const round = Effect.async<void>((resume) => turn(() => resume(Effect.void)))
+  const round = Microtask.callback<void>((resume) => turn(() => resume(Effect.void)))
   let quiet = 0
   for (let rounds = 0; quiet < quietRounds; rounds++) {
     if (rounds === mostRounds) {
-      return yield* Effect.dieMessage(`still ready after ${mostRounds} rounds: ${readyIn(yield* tree).join(", ")}`)
+      return yield* Effect.die(new Error(`still ready after ${mostRounds} rounds: ${readyIn(yield* tree).join(", ")}`))
     }
     yield* round
     quiet = (yield* stats).ready === 0 ? quiet + 1 : 0
@@ -127,10 +129,10 @@ export interface Probe<M extends Tagged> {
    */
   readonly expect: <const Tag extends M["_tag"]>(
     tag: Tag,
-    within?: Duration.DurationInput
+    within?: Duration.Input
   ) => Effect.Effect<Extract<M, { readonly _tag: Tag }>, Unexpected>
   /** Fails if a message arrives within the given time. By default no time passes. */
-  readonly expectNone: (within?: Duration.DurationInput) => Effect.Effect<void, Unexpected>
+  readonly expectNone: (within?: Duration.Input) => Effect.Effect<void, Unexpected>
   /** Answers a request. A request without an answer fails by timeout. */
   readonly reply: <Q extends M>(request: Q, exit: Exit.Exit<Success<Q>, Failure<Q>>) => Effect.Effect<void>
 }
@@ -169,11 +171,11 @@ export const probe = <const Classes extends ReadonlyArray<MessageClass>>(
     type M = InstanceType<Classes[number]>
     const context = yield* Effect.context<ActorSystem.ActorSystem>()
     const arrived: Array<M> = []
-    const hasArrived = Effect.unsafeMakeLatch()
+    const hasArrived = new Microtask.Latch()
     let self: Self<never> | undefined
     const keep = (state: number, message: M) => {
       arrived.push(message)
-      hasArrived.unsafeOpen()
+      hasArrived.openUnsafe()
       return isRequest(message) ? later(state) : state
     }
     const behavior = make("probe", {
@@ -192,7 +194,7 @@ export const probe = <const Classes extends ReadonlyArray<MessageClass>>(
         yield* settle
         const elapsed = yield* Durations.makeStopwatch
         while (arrived.length === 0 && elapsed() < withinMillis) {
-          hasArrived.unsafeClose()
+          hasArrived.closeUnsafe()
           yield* pass(withinMillis - elapsed(), hasArrived.await)
           yield* settle
         }
@@ -201,16 +203,16 @@ export const probe = <const Classes extends ReadonlyArray<MessageClass>>(
 
     const made: Probe<M> = {
       ref,
-      expect: <const Tag extends M["_tag"]>(tag: Tag, within: Duration.DurationInput = 0) =>
-        Effect.flatMap(next(Duration.toMillis(within)), (received) =>
+      expect: <const Tag extends M["_tag"]>(tag: Tag, within: Duration.Input = 0) =>
+        Effect.flatMap(next(clampedMillis(within)), (received) =>
           received?._tag === tag
             ? Effect.succeed(received as Extract<M, { readonly _tag: Tag }>) // the tag was compared
-            : Effect.fail(new Unexpected({ expected: tag, received, withinMillis: Duration.toMillis(within) }))),
+            : Effect.fail(new Unexpected({ expected: tag, received, withinMillis: clampedMillis(within) }))),
       expectNone: (within = 0) =>
-        Effect.flatMap(next(Duration.toMillis(within)), (received) =>
+        Effect.flatMap(next(clampedMillis(within)), (received) =>
           received === undefined
             ? Effect.void
-            : Effect.fail(new Unexpected({ received, withinMillis: Duration.toMillis(within) }))),
+            : Effect.fail(new Unexpected({ received, withinMillis: clampedMillis(within) }))),
       reply: (request, exit) => Effect.sync(() => self?.reply(request as never, exit as never)) // `Probe` declares the types
     }
     return made
@@ -219,7 +221,7 @@ export const probe = <const Classes extends ReadonlyArray<MessageClass>>(
 /** Lets at most `millis` pass: on a `TestClock` until the next sleep ends, and on any other clock until `arrival`. */
 const pass = (millis: number, arrival: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.clockWith((clock) => {
-    const [testClock, now] = [Clocks.asTestClock(clock), Clocks.timeOfDay(clock)]
+    const [testClock, now] = [Clocks.asTestClock(clock), clock.currentTimeMillisUnsafe()]
     if (testClock === undefined) {
       return Effect.raceFirst(Effect.interruptible(arrival), Effect.interruptible(Durations.sleep(millis)))
     }

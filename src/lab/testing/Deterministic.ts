@@ -30,7 +30,7 @@
  */
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
@@ -38,6 +38,7 @@ import type { Choice } from "../../core/Choice.js"
 import * as Choices from "../../core/Choice.js"
 import type { NodeId } from "../../core/NodeId.js"
 import * as Tapes from "../../core/Tape.js"
+import { clampedMillis } from "../../fibers/clamping.js"
 import * as Html from "../explorer/Html.js"
 import { traceOf } from "./internal/lanes.js"
 import { mixed } from "./internal/mixed/portfolio.js"
@@ -80,7 +81,7 @@ export interface Schedule {
    * The probability that a ready fiber is delayed, as on an overloaded machine, and the longest delay. By default no
    * fiber is delayed, and timers are exact.
    */
-  readonly stall?: { readonly chance: number; readonly upTo: Duration.DurationInput }
+  readonly stall?: { readonly chance: number; readonly upTo: Duration.Input }
   /**
    * The maximum number of turns. A longer run fails with `TurnLimit`. Defaults to 200,000, or 5,000,000 with `Nodes`.
    * The strategy `mixed` may take about 100,000 more, because it divides the same work into more turns.
@@ -129,7 +130,7 @@ const setupOf = (options: RunOptions, choice: Choice): Setup => ({
   seed: options.seed ?? 1,
   choice,
   order: orderOf(options, choice),
-  stallMillis: options.stall === undefined ? 0 : Math.ceil(Duration.toMillis(options.stall.upTo)),
+  stallMillis: options.stall === undefined ? 0 : Math.ceil(clampedMillis(options.stall.upTo)),
   maxTurns: options.maxTurns,
   internals: options.internals,
   allowsDefect: options.allowsDefect,
@@ -185,7 +186,7 @@ export interface CheckOptions extends Schedule {
    *
    * @since 0.3.0
    */
-  readonly reduceFor?: Duration.DurationInput
+  readonly reduceFor?: Duration.Input
   /**
    * Called as soon as a seed fails, before its schedule is reduced. By default the seed and the failure are printed to
    * standard error.
@@ -346,7 +347,7 @@ const counterexample = <A, E>(
   Effect.gen(function*() {
     const { reduceFor = 10_000, seed } = options
     const { failure, turns } = found
-    const [began, budget] = [performance.now(), Duration.toMillis(reduceFor)]
+    const [began, budget] = [performance.now(), clampedMillis(reduceFor)]
     const spent = () => budget === 0 ? 1 : (performance.now() - began) / budget
     const attempt = (choice: Choice, limit: number | undefined, trace: boolean) => {
       const followed = Tapes.record(choice)

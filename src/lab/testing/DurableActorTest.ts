@@ -82,7 +82,7 @@ export interface Options<T, Jobs = unknown, Others = ReadonlyArray<Type<never>>,
    */
   readonly workflows?: Layer.Layer<never, unknown, W> | undefined
   /** The real time for which the test waits for an answer, a promise or the end of the work. Defaults to 3 seconds. */
-  readonly patience?: Duration.DurationInput | undefined
+  readonly patience?: Duration.Input | undefined
 }
 
 /**
@@ -103,7 +103,7 @@ export interface Handle<T> {
     options?: CallOptions
   ) => Effect.Effect<void, Failure<M> | Refused | OutcomeUnknown>
   /** Moves the time of the actors and of the TestClock. Reminders, retries and timeouts happen at their times. */
-  readonly advance: (duration: Duration.DurationInput) => Effect.Effect<void>
+  readonly advance: (duration: Duration.Input) => Effect.Effect<void>
   /** Waits until nothing is left to do at this time. It waits for promises, and not for the clock or a Deferred. */
   readonly settle: Effect.Effect<void>
   readonly state: Effect.Effect<StateOf<T>>
@@ -195,5 +195,5 @@ export const layer = <A, E, R>(app: Layer.Layer<A, E, R>): Layer.Layer<A, E, R> 
  * @since 0.5.0
  * @category running
  */
-export const advance: (duration: Duration.DurationInput) => Effect.Effect<void, never, DurableActors.DurableActors> =
+export const advance: (duration: Duration.Input) => Effect.Effect<void, never, DurableActors.DurableActors> =
   advanceTestClock

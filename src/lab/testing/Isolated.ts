@@ -37,7 +37,7 @@ export type Deed =
   | { readonly _tag: "Stashed"; readonly message: Tagged }
   | { readonly _tag: "Unstashed" | "Piped" | "Stopped" }
 
-type Delay = Duration.DurationInput | Schedule.Schedule<unknown>
+type Delay = Duration.Input | Schedule.Schedule<unknown>
 
 /**
  * @since 0.1.0
@@ -113,7 +113,7 @@ export const run = <M extends Tagged, E, R>(
       const handler = table.find(message._tag)
       if (handler === undefined) continue // the types exclude this
       const step = settled(() => handler(state, message))
-      const exit = yield* Effect.exit(isRequest(message) ? Effect.catchAllCause(step, declared) : step)
+      const exit = yield* Effect.exit(isRequest(message) ? Effect.catchCause(step, declared) : step)
       if (Exit.isFailure(exit)) return { state, deeds, crash: exit.cause }
       const { value } = exit
       if (value instanceof Declared) deeds.push({ _tag: "Replied", request: message, exit: Exit.fail(value.error) })

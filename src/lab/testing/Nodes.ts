@@ -34,13 +34,13 @@
  * @since 0.3.0
  */
 import * as Cause from "effect/Cause"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
-import * as Sides from "../../edition/Sides.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { defectsOf, isAssertion } from "./internal/Failures.js"
 import * as Globals from "./internal/Globals.js"
 import * as Clusters from "./internal/nodes/cluster.js"
@@ -82,7 +82,7 @@ export const make = (options: Options = {}): Effect.Effect<Cluster, never, Scope
     const simulation = Globals.current()
     return simulation instanceof Simulator
       ? Clusters.make(simulation, options)
-      : Effect.dieMessage("nodes need the deterministic runtime: run the program with it.sim or Deterministic.run")
+      : Effect.die(new Error("nodes need the deterministic runtime: run the program with it.sim or Deterministic.run"))
   })
 
 /** Returns why a result is no success. Throws if it is still to be computed. */
@@ -92,7 +92,7 @@ const failureIn = (result: unknown): Cause.Cause<unknown> | undefined => {
   }
   if (Exit.isExit(result)) return Exit.isFailure(result) ? result.cause : failureIn(result.value)
   if (isPendingEffect(result)) throw new RangeError("eventually: the result is an Effect: use flatMap instead of map")
-  if (Either.isEither(result) && Either.isLeft(result)) return Cause.fail(Sides.left(result))
+  if (Result.isResult(result) && Result.isFailure(result)) return Cause.fail(result.failure)
   if (Option.isOption(result) && Option.isNone(result)) {
     return Cause.fail("the result was None: to wait for that, map it with Option.isNone")
   }
@@ -128,11 +128,11 @@ export const eventually = <A, E, R>(
           simulation.warn(`eventually has retried a defect: ${summary(failure)}`)
         }
       }
-      return Effect.delay(attempt, Math.max(1, Duration.toMillis(interval)))
+      return Effect.delay(attempt, Math.max(1, clampedMillis(interval)))
     })
-    const detached = Effect.disconnect(Effect.interruptible(attempt))
-    return Effect.timeoutFail(Effect.interruptible(detached), {
+    const detached = Microtask.disconnect(Effect.interruptible(attempt))
+    return Effect.timeoutOrElse(Effect.interruptible(detached), {
       duration: within,
-      onTimeout: () => new NoProgress({ withinMillis: Duration.toMillis(within), attempts, last })
+      orElse: () => Effect.fail(new NoProgress({ withinMillis: clampedMillis(within), attempts, last }))
     })
   })

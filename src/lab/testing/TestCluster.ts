@@ -122,7 +122,7 @@ export interface TestCluster<Name extends string, A> {
   /** Cuts the links between two groups, in addition to earlier cuts. Messages in flight are lost. */
   readonly cut: (from: Group, to: Group, direction?: Direction) => Effect.Effect<void>
   /** Delays the messages between two groups. */
-  readonly slow: (from: Group, to: Group, delay: Duration.DurationInput, direction?: Direction) => Effect.Effect<void>
+  readonly slow: (from: Group, to: Group, delay: Duration.Input, direction?: Direction) => Effect.Effect<void>
   /** Sets the faults of the links between two groups. */
   readonly setLinks: (from: Group, to: Group, faults: LinkFaults, direction?: Direction) => Effect.Effect<void>
   /** Ends all that `cut`, `slow`, `setLinks` and `lie` have done. It restarts no node, and ends no twin. */
@@ -259,11 +259,11 @@ interface Driver extends Omit<TestCluster<never, never>, "add" | "nodes" | "remo
 const isSimulated = (): boolean => Globals.current() instanceof Simulator
 
 const needsSimulator = (call: string): Effect.Effect<never> =>
-  Effect.dieMessage(`\`${call}\` needs the simulator: run the test with it.sim or Deterministic`)
+  Effect.die(new Error(`\`${call}\` needs the simulator: run the test with it.sim or Deterministic`))
 
 /** Waits until the layer of a node is built. Its failure becomes that of the test. */
 const started = <E>(node: Node<unknown>): Effect.Effect<void, E> =>
-  Effect.catchAll(
+  Effect.catch(
     node.run(Effect.void),
     (down) => down.failure === undefined ? Effect.die(down) : Effect.failCause(down.failure) as Effect.Effect<never, E>
   )

@@ -1,6 +1,6 @@
 /** What a codec was made from: a Schema, or other codecs. */
-import type * as AST from "effect/SchemaAST"
 import type { Combinator, Described } from "./description/shape.js"
+import type * as AST from "./tree/SchemaAST.js"
 import type { Codec } from "./types.js"
 
 export interface Derivation {

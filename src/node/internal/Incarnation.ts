@@ -7,7 +7,6 @@
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import type { ActorRef } from "../../actor/ActorRef.js"
 import { unsafeTell } from "../../actor/ActorRef.js"
@@ -17,12 +16,14 @@ import type { NodeId } from "../../core/NodeId.js"
 import * as Prng from "../../core/Prng.js"
 import type { Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
 import { requestId } from "../../core/Protocol.js"
-import * as Durations from "../../edition/time/Durations.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import type { Endpoint, NetworkJoinError } from "../../network/Network.js"
 import { Network } from "../../network/Network.js"
 import type { Frame, Journal } from "../../storage/Storage.js"
 import { Storage } from "../../storage/Storage.js"
 import type { AppendError, CheckpointError, OpenError } from "../../storage/StorageError.js"
+import * as Durations from "../../time/Durations.js"
 import { NodeHalted, RecoveryFailed } from "../NodeError.js"
 import { CheckpointPlan } from "./CheckpointPlan.js"
 import { Driver } from "./Driver.js"
@@ -159,7 +160,7 @@ export const open = <P extends Vocabulary>(
     const receive = (from: NodeId, message: P["message"]): void => {
       if (options.aside?.(from, message) !== true) incarnation.deliver(new Deliver<P>(from, message))
     }
-    const fork = Runtime.runFork(yield* Effect.runtime<never>())
+    const fork = Effect.runForkWith(yield* Effect.context<never>())
     const disks = incarnation.disks = identity && options.disks && new DiskCheck<P>(identity, options.disks, {
       node: options.node,
       nodes: options.nodes,
@@ -168,7 +169,9 @@ export const open = <P extends Vocabulary>(
       append: incarnation.appendIdentity,
       wake: () => unsafeTell(self.ref, new Tick<P>(incarnation, "disks")),
       log: (level, text) =>
-        fork((level === "error" ? Effect.logError : Effect.logWarning)(`${options.node}, ${options.channel}: ${text}`))
+        fork(
+          (level === "error" ? ObservedLog.error : ObservedLog.warning)(`${options.node}, ${options.channel}: ${text}`)
+        )
     })
     const endpoint = yield* (yield* Network).join<P["message"]>({
       node: options.node,
@@ -375,7 +378,7 @@ export class Incarnation<P extends Vocabulary> {
   /** A step that waits until the disk takes what it has refused. */
   whenCapacity(step: () => void): Effect.Effect<this> {
     if (!this.isPaused) this.pause(true)
-    const wait = Effect.async<void>((resume) => {
+    const wait = Microtask.callback<void>((resume) => {
       if (this.isNoted) return resume(Effect.void) // the message about it waits behind this step
       this.onCapacity = () => {
         this.onCapacity = undefined
@@ -466,7 +469,7 @@ export class Incarnation<P extends Vocabulary> {
     const replaced = this.bytes
     const replacing = this.journal.checkpoint(pieces, this.sequenceDurable)
     const done = (error?: AppendError) =>
-      Deferred.unsafeDone(renewed, error === undefined ? Effect.void : Effect.fail(error))
+      Deferred.doneUnsafe(renewed, error === undefined ? Effect.void : Effect.fail(error))
     const leftOut = [
       ...framesBeside(codecs, durable, this.pieceBytes),
       ...this.disks ? [this.disks.identity.frame()] : []
@@ -476,7 +479,7 @@ export class Incarnation<P extends Vocabulary> {
       const onDurable = (error?: AppendError) => (error !== undefined || frame === leftOut.at(-1)) && done(error)
       if (this.journal.unsafeAppend(frame, onDurable) === 0) break // a piece must not follow one that was refused
     }
-    return Effect.matchEffect(Effect.zipRight(Deferred.await(renewed), replacing), {
+    return Effect.matchEffect(Effect.andThen(Microtask.awaitDeferred(renewed), replacing), {
       onSuccess: () =>
         Effect.sync(() => {
           this.checkpoints++
@@ -504,7 +507,7 @@ export class Incarnation<P extends Vocabulary> {
         this.isCheckpointing = false
         this.plan.failed(this.bytes)
         this.shared.problems.set("checkpoint", `its journal grows, because ${error.message}`)
-        return Effect.logWarning(
+        return ObservedLog.warning(
           `node ${this.shared.options.node} could not write a checkpoint, and tries again later: ${error.message}`
         )
     }

@@ -6,8 +6,10 @@
  */
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
-import * as Standstill from "../../edition/time/Standstill.js"
-import { shielded } from "../../edition/Waits.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
+import { shielded } from "../../fibers/Waits.js"
+import * as Standstill from "../../time/Standstill.js"
 
 /** It follows the 5 seconds that the actor gives its finalizers. */
 const closingMillis = 20_000
@@ -17,21 +19,21 @@ const stuck = new WeakSet<object>()
 
 export class Lifetimes {
   private isOpen = false
-  private readonly closed = Effect.unsafeMakeLatch(true)
+  private readonly closed = new Microtask.Latch(true)
 
   constructor(private readonly name: string, private readonly storage: object) {}
 
   /** Runs `start` in a new Scope, once that of the previous lifetime has closed. */
   begin<A, E, R>(start: Effect.Effect<A, E, R>): Effect.Effect<A, E, Exclude<R, Scope.Scope> | Scope.Scope> {
     return this.closed.whenOpen(Effect.uninterruptibleMask((restore) =>
-      Effect.gen(this, function*() {
-        const [scope, started] = [yield* Scope.make(), Effect.unsafeMakeLatch(false)]
+      Effect.gen({ self: this }, function*() {
+        const [scope, started] = [yield* Scope.make(), new Microtask.Latch(false)]
         yield* this.setOpen(true)
         // a start that the actor has given up on may still take the lock
         yield* Effect.addFinalizer((exit) =>
           Effect.uninterruptible(Effect.ensuring(started.whenOpen(Scope.close(scope, exit)), this.setOpen(false)))
         )
-        return yield* Effect.ensuring(restore(Scope.extend(start, scope)), started.open)
+        return yield* Effect.ensuring(restore(Scope.provide(start, scope)), started.open)
       })
     ))
   }
@@ -41,13 +43,13 @@ export class Lifetimes {
     if (!this.isOpen) return Effect.void
     const givingUp = Effect.suspend(() => {
       stuck.add(this.storage)
-      return Effect.logWarning(
+      return ObservedLog.warning(
         `${this.name} has stopped, but its disk has not closed its files yet. Until it has, a new start ` +
           "fails with StorageLocked, and the folder must not be copied or moved"
       )
     })
     if (stuck.has(this.storage)) return givingUp
-    return shielded(Effect.raceFirst(this.closed.await, Effect.zipRight(Standstill.deadline(closingMillis), givingUp)))
+    return shielded(Effect.raceFirst(this.closed.await, Effect.andThen(Standstill.deadline(closingMillis), givingUp)))
   })
 
   private setOpen(isOpen: boolean): Effect.Effect<void> {

@@ -118,7 +118,7 @@ export interface NodeOptions<P extends Vocabulary> {
    */
   readonly restarts?: {
     readonly intensity?: number | undefined
-    readonly period?: Duration.DurationInput | undefined
+    readonly period?: Duration.Input | undefined
     readonly backoff?: Supervision.Backoff | undefined
   } | undefined
 }

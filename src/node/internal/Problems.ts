@@ -12,9 +12,9 @@ export interface Problems {
 export const unread: Problems = { set: () => {} }
 
 /** A node provides it to each service that it starts. Elsewhere, nobody reads the problems. */
-export class CurrentProblems extends Context.Reference<CurrentProblems>()("synod/internal/CurrentProblems", {
+export const CurrentProblems = Context.Reference("synod/internal/CurrentProblems", {
   defaultValue: (): Problems => unread
-}) {}
+})
 
 /** Further problems of the same service are only in the log. */
 const maxProblems = 32

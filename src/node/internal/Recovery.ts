@@ -8,10 +8,10 @@ import type { NodeId } from "../../core/NodeId.js"
 import { PageLost } from "../../core/Pages.js"
 import type { Vocabulary } from "../../core/Protocol.js"
 import { emptyDurable } from "../../core/Protocol.js"
-import { turn } from "../../edition/time/EventLoop.js"
 import type { Codec } from "../../network/Codec.js"
 import { CodecError, Reader } from "../../network/Codec.js"
 import type { Recovered } from "../../storage/Storage.js"
+import { turn } from "../../time/EventLoop.js"
 import { NodeHalted, RecoveryFailed } from "../NodeError.js"
 import * as Fragments from "./Fragments.js"
 import type { NodeOptions } from "./NodeOptions.js"
@@ -31,7 +31,7 @@ export const recover = <P extends Vocabulary>(
     const steps = reading(options, recovered)
     const advance: Effect.Effect<P["durable"], RecoveryFailed> = Effect.flatMap(
       recovering(options, () => steps.next()),
-      (step) => step.done === true ? Effect.succeed(step.value) : Effect.zipRight(turn, advance)
+      (step) => step.done === true ? Effect.succeed(step.value) : Effect.andThen(turn, advance)
     )
     return advance
   })

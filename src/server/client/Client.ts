@@ -23,16 +23,17 @@
  *
  * @since 0.2.0
  */
-import type * as HttpClient from "@effect/platform/HttpClient"
 import * as Config from "effect/Config"
-import type * as ConfigError from "effect/ConfigError"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import type * as HttpClient from "effect/http/HttpClient"
 import * as Layer from "effect/Layer"
 import * as Redacted from "effect/Redacted"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { clampedMillis } from "../../fibers/clamping.js"
+import * as OldEffect from "../../old/Effect.js"
 import type { InvalidEndpoint } from "./ClientError.js"
 import type { Elections } from "./internal/elections.js"
 import * as elections from "./internal/elections.js"
@@ -151,7 +152,7 @@ export interface Options {
    */
   readonly insecurePlainHttp?: boolean | undefined
   /** The maximum time for an operation, including its repetitions at other members. Defaults to 15 seconds. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
 }
 
 /**
@@ -171,7 +172,7 @@ export interface ClientService extends Store {
  * @since 0.2.0
  * @category tags
  */
-export class Client extends Context.Tag("synod/Client")<Client, ClientService>() {}
+export class Client extends Context.Service<Client, ClientService>()("synod/Client") {}
 
 /**
  * Creates a client, which ends with its Scope. Fails with `InvalidEndpoint` for an invalid address. `layer` does the
@@ -198,7 +199,7 @@ export const make = (
     const known = yield* members.make({
       endpoints,
       insecurePlainHttp,
-      timeoutMillis: Duration.toMillis(timeout),
+      timeoutMillis: clampedMillis(timeout),
       token: typeof token === "string" ? Redacted.make(token) : token
     })
     const keys = store.make(known, yield* Pipeline.make(known))
@@ -227,7 +228,7 @@ export const make = (
  * @category layers
  */
 export const layer = (options: Options): Layer.Layer<Client, InvalidEndpoint, HttpClient.HttpClient> =>
-  Layer.scoped(Client, make(options))
+  Layer.effect(Client, make(options))
 
 /**
  * Provides a client with options from Effect's Config.
@@ -247,9 +248,9 @@ export const layer = (options: Options): Layer.Layer<Client, InvalidEndpoint, Ht
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
-): Layer.Layer<Client, ConfigError.ConfigError | InvalidEndpoint, HttpClient.HttpClient> =>
-  Layer.scoped(Client, Effect.flatMap(Config.unwrap(options), make))
+  options: Config.Wrap<Options>
+): Layer.Layer<Client, Config.ConfigError | InvalidEndpoint, HttpClient.HttpClient> =>
+  Layer.effect(Client, Effect.flatMap(Config.unwrap(options), make))
 
 /**
  * Reads the value of a key. Returns `None` if the store does not have the key. The read is linearizable, unless the
@@ -265,7 +266,7 @@ export const layerConfig = (
  * @since 0.2.0
  * @category operations
  */
-export const get = Effect.serviceFunctionEffect(Client, (client) => client.get)
+export const get = OldEffect.serviceFunctionEffect(Client, (client) => client.get)
 
 /**
  * Writes the value of a key. Returns when the write is committed.
@@ -280,7 +281,7 @@ export const get = Effect.serviceFunctionEffect(Client, (client) => client.get)
  * @since 0.2.0
  * @category operations
  */
-export const put = Effect.serviceFunctionEffect(Client, (client) => client.put)
+export const put = OldEffect.serviceFunctionEffect(Client, (client) => client.put)
 
 /**
  * Writes a value if the present value is the expected one. `null` means that the key must be absent.
@@ -299,7 +300,7 @@ export const put = Effect.serviceFunctionEffect(Client, (client) => client.put)
  * @since 0.2.0
  * @category operations
  */
-export const compareAndSet = Effect.serviceFunctionEffect(Client, (client) => client.compareAndSet)
+export const compareAndSet = OldEffect.serviceFunctionEffect(Client, (client) => client.compareAndSet)
 
 /**
  * Compares any number of keys, and then reads and writes others, in one atomic step. Executes `success` if all
@@ -320,7 +321,7 @@ export const compareAndSet = Effect.serviceFunctionEffect(Client, (client) => cl
  * @since 0.2.0
  * @category operations
  */
-export const transact = Effect.serviceFunctionEffect(Client, (client) => client.transact)
+export const transact = OldEffect.serviceFunctionEffect(Client, (client) => client.transact)
 
 /**
  * Lists all keys with a prefix at one revision, or a page of them if you give a `limit`. Fails with `Compacted` if the
@@ -337,7 +338,7 @@ export const transact = Effect.serviceFunctionEffect(Client, (client) => client.
  * @since 0.2.0
  * @category operations
  */
-export const list = Effect.serviceFunctionEffect(Client, (client) => client.list)
+export const list = OldEffect.serviceFunctionEffect(Client, (client) => client.list)
 
 /**
  * Deletes a key. Returns whether the store had it.
@@ -352,7 +353,7 @@ export const list = Effect.serviceFunctionEffect(Client, (client) => client.list
  * @since 0.2.0
  * @category operations
  */
-const remove = Effect.serviceFunctionEffect(Client, (client) => client.delete)
+const remove = OldEffect.serviceFunctionEffect(Client, (client) => client.delete)
 
 export { remove as delete }
 

@@ -4,16 +4,16 @@
  * @since 0.2.0
  */
 import { Agent } from "@effect/platform-node/Undici"
-import * as HttpClient from "@effect/platform/HttpClient"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as HttpClient from "effect/http/HttpClient"
 import * as Layer from "effect/Layer"
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import type { SecureContextOptions } from "node:tls"
 import { mistakeIn } from "../../core/internal/certificates.js"
-import { timeOfDay } from "../../edition/Clocks.js"
-import { transportError } from "../../edition/HttpErrors.js"
-import { clientOf } from "../../edition/Undici.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
+import { transportError } from "./internal/httpErrors.js"
+import { clientOf } from "./internal/undici.js"
 
 /**
  * The certificates for HTTPS, in PEM format. `ca` is the authority of the members. `cert` and `key` are those of the
@@ -60,7 +60,7 @@ const problemOf = ({ ca, cert, key }: Options, now: number): string | undefined 
  * @category layers
  */
 export const layer = (options: Options = {}): Layer.Layer<HttpClient.HttpClient> =>
-  Layer.scoped(
+  Layer.effect(
     HttpClient.HttpClient,
     Effect.gen(function*() {
       const agent = yield* Effect.acquireRelease(
@@ -68,9 +68,9 @@ export const layer = (options: Options = {}): Layer.Layer<HttpClient.HttpClient>
         (agent) => Effect.promise(() => agent.destroy())
       )
       const http = yield* clientOf(agent)
-      const problem = problemOf(options, timeOfDay(Clock.make()))
+      const problem = problemOf(options, Clock.Clock.defaultValue().currentTimeMillisUnsafe())
       if (problem === undefined) return http
-      yield* Effect.logError(problem)
+      yield* ObservedLog.error(problem)
       const cause = Object.assign(new Error(problem), { code: "ERR_UNUSABLE_CERTIFICATE" })
       return HttpClient.transform(http, (response, request) =>
         /^http:/i.test(request.url)

@@ -1,12 +1,11 @@
 /** The refusals of the store's routes. */
-import * as Either from "effect/Either"
-import * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Api from "../../cluster/contract/api.js"
 import { parseJson } from "../../cluster/http/json.js"
-import * as Sides from "../../edition/Sides.js"
+import * as OldParseResult from "../../old/ParseResult.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Unreadable } from "./requestBody.js"
 
@@ -51,18 +50,18 @@ export const maxComparisonBytes = (limit: number): number => bodyFactor * limit 
  */
 export const bodyOf = <A, I>(
   what: string,
-  schema: Schema.Schema<A, I>,
+  schema: Schema.Codec<A, I>,
   plain: (json: unknown) => A | undefined = () => undefined
 ) => {
-  const decode = Schema.decodeUnknownEither(schema, { onExcessProperty: "error" })
-  return (body: string): Either.Either<A, Api.BadRequest> => {
+  const decode = Schema.decodeUnknownResult(schema, { onExcessProperty: "error" })
+  return (body: string): Result.Result<A, Api.BadRequest> => {
     const json = parseJson(body)
-    if (Either.isLeft(json)) return Either.left(badRequest(`the body is not a ${what}: ${Sides.left(json)}`))
-    const value = Sides.right(json)
+    if (Result.isFailure(json)) return Result.fail(badRequest(`the body is not a ${what}: ${json.failure}`))
+    const value = json.success
     const read = plain(value)
     return read === undefined
-      ? Either.mapLeft(decode(value), (error) => badRequest(shortened(sentence(what, error))))
-      : Either.right(read)
+      ? Result.mapError(decode(value), (error) => badRequest(shortened(sentence(what, error))))
+      : Result.succeed(read)
   }
 }
 
@@ -80,8 +79,8 @@ export const leaseOf = bodyOf("lease", Api.LeaseOptions)
 export const comparisonOf = (
   body: string,
   limit: number
-): Either.Either<Api.Comparison, Api.BadRequest | Api.TooLarge> =>
-  Either.filterOrLeft(
+): Result.Result<Api.Comparison, Api.BadRequest | Api.TooLarge> =>
+  Result.filterOrFail(
     readComparison(body),
     ({ expected, value }) => Buffer.byteLength(value) <= limit && Buffer.byteLength(expected ?? "") <= limit,
     () => tooLarge(limit)
@@ -94,7 +93,7 @@ export const plainList = <A>(
   most: number,
   isPlain: (one: unknown) => one is A
 ): ReadonlyArray<A> | undefined => {
-  if (!Predicate.isRecord(json) || Object.keys(json).length !== 1) return undefined
+  if (!Predicate.isObject(json) || Object.keys(json).length !== 1) return undefined
   const list = json[name]
   return Array.isArray(list) && list.length <= most && list.every(isPlain) ? list : undefined
 }
@@ -105,7 +104,7 @@ export type Transaction = Pick<Api.Transaction, "compare" | "failure" | "success
 type Operation = NonNullable<Transaction["success"]>[number]
 
 const isPlain = (one: unknown): one is Operation => {
-  if (!Predicate.isRecord(one) || typeof one["key"] !== "string" || !Api.isKey(one["key"])) return false
+  if (!Predicate.isObject(one) || typeof one["key"] !== "string" || !Api.isKey(one["key"])) return false
   const fields = Object.keys(one).length
   return one["_tag"] === "Put"
     ? fields === 3 && typeof one["value"] === "string"
@@ -125,10 +124,10 @@ const readTransaction = bodyOf("transaction", Api.Transaction, (json): Transacti
 export const transactionOf = (
   body: string,
   limit: number
-): Either.Either<Transaction, Api.BadRequest | Api.TooLarge> =>
-  Either.flatMap(readTransaction(body), (transaction) => {
+): Result.Result<Transaction, Api.BadRequest | Api.TooLarge> =>
+  Result.flatMap(readTransaction(body), (transaction) => {
     const refusal = refusalOf(transaction.success ?? [], limit) ?? refusalOf(transaction.failure ?? [], limit)
-    return refusal === undefined ? Either.right(transaction) : Either.left(refusal)
+    return refusal === undefined ? Result.succeed(transaction) : Result.fail(refusal)
   })
 
 /** A transaction reads at most this many characters of its own writes. The store limits what it reads of others. */
@@ -168,15 +167,15 @@ const refusalOf = (operations: ReadonlyArray<Operation>, limit: number): Api.Bad
 }
 
 /** Reads a claim to a lock. */
-export const claimOf = (body: string): Either.Either<Api.Claim, Api.BadRequest> =>
-  Either.filterOrLeft(
+export const claimOf = (body: string): Result.Result<Api.Claim, Api.BadRequest> =>
+  Result.filterOrFail(
     readClaim(body),
     ({ lease, ttl }) => (lease === undefined) !== (ttl === undefined),
     () => badRequest("a claim has either a ttl, for a new lease, or a lease")
   )
 
-const sentence = (what: string, error: ParseResult.ParseError): string => {
-  const issues = ParseResult.ArrayFormatter.formatIssueSync(error.issue)
+const sentence = (what: string, error: Schema.SchemaError): string => {
+  const issues = OldParseResult.ArrayFormatter.formatIssueSync(error.issue)
   // a union reports each of its forms, and the one with the right `target` has the mistake
   const [first] = issues
   const issue = first?.path.at(-1) === "target" ? issues.find(({ path }) => path.at(-1) !== "target") ?? first : first

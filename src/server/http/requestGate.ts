@@ -4,13 +4,14 @@
  * A request is in flight until its response was sent or its connection is lost. Health checks and metrics are served
  * even if the limit is reached, because a busy node is not a broken one.
  */
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import type * as Http from "node:http"
 import { NotExecuted } from "../../cluster/contract/api.js"
 import type { Answer } from "../../cluster/http/answer.js"
 import type { Family } from "../../cluster/http/prometheus.js"
 import { isLoopbackHost } from "../../core/internal/exposure.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { Request, Response } from "./routing.js"
 
 /** How long streams may take for their last events. */
@@ -29,7 +30,7 @@ export class RequestGate {
   private onEnd: (() => void) | undefined
   /** The responses in flight that have no end of their own. */
   private readonly streams = new Set<Answer>()
-  private readonly closed = Effect.unsafeMakeLatch()
+  private readonly closed = new Microtask.Latch()
 
   /** Ends when the gate has drained everything but its streams. */
   readonly closing: Effect.Effect<void> = this.closed.await
@@ -37,7 +38,7 @@ export class RequestGate {
   private readonly watchers = new Set<() => void>()
 
   /** Ends when the gate drains. Answers without an end wait for it. */
-  readonly draining: Effect.Effect<void> = Effect.async<void>((resume) => {
+  readonly draining: Effect.Effect<void> = Microtask.callback<void>((resume) => {
     const end = () => resume(Effect.void)
     if (this.isDraining) return end()
     this.watchers.add(end)
@@ -69,7 +70,7 @@ export class RequestGate {
     const removed = this.removed()
     if (removed !== undefined && !isLocal(url)) {
       const { _tag, executed, message, reason } = removed
-      return HttpServerResponse.unsafeJson({ _tag, executed, reason, message }, { status: 503 })
+      return HttpServerResponse.jsonUnsafe({ _tag, executed, reason, message }, { status: 503 })
     }
     return isFull ? refusal("Overloaded") : undefined
   }
@@ -112,7 +113,7 @@ export class RequestGate {
   }
 
   private until(holds: () => boolean, millis: number): Effect.Effect<void> {
-    const waiting = Effect.async<void>((resume) => {
+    const waiting = Microtask.callback<void>((resume) => {
       this.onEnd = () => holds() && resume(Effect.void)
       this.onEnd()
     })
@@ -129,13 +130,13 @@ export class RequestGate {
       for (const end of this.watchers) end()
       this.server.close()
     }).pipe(
-      Effect.zipRight(this.until(() => this.inFlight <= this.streams.size, millis)),
-      Effect.zipRight(last),
-      Effect.zipRight(this.closed.open),
-      Effect.zipRight(this.until(() => this.streams.size === 0, streamMillis)),
+      Effect.andThen(this.until(() => this.inFlight <= this.streams.size, millis)),
+      Effect.andThen(last),
+      Effect.andThen(this.closed.open),
+      Effect.andThen(this.until(() => this.streams.size === 0, streamMillis)),
       // a response that was just written leaves in the next turns of the event loop
-      Effect.zipRight(Effect.sleep(20)),
-      Effect.zipRight(Effect.sync(() => this.server.closeAllConnections()))
+      Effect.andThen(Effect.sleep(20)),
+      Effect.andThen(Effect.sync(() => this.server.closeAllConnections()))
     )
   }
 
@@ -183,7 +184,7 @@ const isForeign = ({ host = "localhost", origin }: Http.IncomingHttpHeaders, isL
   (origin !== undefined && origin !== `http://${host}` && origin !== `https://${host}`) ||
   (isLocalOnly && !isLoopbackHost(host.replace(/:\d+$/, "")))
 
-const foreign = HttpServerResponse.unsafeJson(
+const foreign = HttpServerResponse.jsonUnsafe(
   {
     _tag: "Forbidden",
     executed: false,
@@ -202,7 +203,7 @@ const bodyOf = (reason: "Stopped" | "Overloaded"): typeof NotExecuted.Encoded =>
 }
 
 const refusal = (reason: "Stopped" | "Overloaded"): Response =>
-  HttpServerResponse.unsafeJson(bodyOf(reason), {
+  HttpServerResponse.jsonUnsafe(bodyOf(reason), {
     status: 503,
     headers: reason === "Stopped" ? { connection: "close" } : { "retry-after": "1" }
   })

@@ -4,8 +4,8 @@
  * A usual router normalises paths: it cuts them at `;`, merges slashes and converts letters to lower case. A key is
  * data, so it is read here as the client sent it.
  */
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import { type Group, groups, type Route } from "../../cluster/contract/api.js"
 import type { Objection } from "./requestTerms.js"
 import { hasBody, isBlank, isWrite, needlessBody, objectionTo, queryOf } from "./requestTerms.js"
@@ -45,7 +45,7 @@ const collections = new Set(
 /** Serves the route that the client meant. Refuses a write of which the route would ignore a part. */
 export const exactly = (servings: ReadonlyMap<Route, Serving>): App => (request) => {
   const found = find(request.method, request.url)
-  if (HttpServerResponse.isServerResponse(found)) return Effect.succeed(found)
+  if (HttpServerResponse.isHttpServerResponse(found)) return Effect.succeed(found)
   const { route } = found
   const served = servings.get(route)!(request, found)
   if (!isWrite(request.method)) return served
@@ -61,7 +61,7 @@ export const exactly = (servings: ReadonlyMap<Route, Serving>): App => (request)
 /** Returns the target of a request line in its one normal form, or a response if it is invalid. */
 export const resolve = (method: string, target: string): string | Response => {
   const found = find(method, target)
-  return HttpServerResponse.isServerResponse(found) ? found : found.url
+  return HttpServerResponse.isHttpServerResponse(found) ? found : found.url
 }
 
 interface Found extends Texts {
@@ -126,6 +126,6 @@ const wrongMethod = (method: string, found: ReadonlyArray<Pattern>): Response =>
 const objecting = ({ message, status }: Objection) => refusal(status, `${message}; nothing was executed`)
 
 const refusal = (status: keyof typeof tags, message: string, headers: { readonly [name: string]: string } = {}) =>
-  HttpServerResponse.unsafeJson({ _tag: tags[status], executed: false, message }, { status, headers })
+  HttpServerResponse.jsonUnsafe({ _tag: tags[status], executed: false, message }, { status, headers })
 
 const tags = { 400: "BadRequest", 404: "NotFound", 405: "MethodNotAllowed", 415: "BadRequest" }

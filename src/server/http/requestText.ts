@@ -1,6 +1,7 @@
 /** The body of a request, as an Effect. */
 import * as Effect from "effect/Effect"
 import type * as Api from "../../cluster/contract/api.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { unreadable } from "./refusals.js"
 import { readBytes, readText } from "./requestBody.js"
 import type { Request } from "./routing.js"
@@ -11,7 +12,7 @@ export const text = (
   maxBytes: number,
   limit: number
 ): Effect.Effect<string, Api.BadRequest | Api.TooLarge | Api.NotExecuted> =>
-  Effect.async((resume) =>
+  Microtask.callback((resume) =>
     readText(
       request.answer.req,
       maxBytes,
@@ -25,7 +26,7 @@ export const bytes = (
   request: Request,
   limit: number
 ): Effect.Effect<Uint8Array, Api.BadRequest | Api.TooLarge | Api.NotExecuted> =>
-  Effect.async((resume) =>
+  Microtask.callback((resume) =>
     readBytes(
       request.answer.req,
       limit,

@@ -2,16 +2,16 @@
  * Runs the handler of a route. The Schemas of the contract decode the path and the query, and encode the result or the
  * refusal. A handler reads the body itself, so that it can limit it.
  */
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
-import * as ParseResult from "effect/ParseResult"
-import * as Runtime from "effect/Runtime"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
+import { statusOf } from "../../cluster/contract/Annotations.js"
 import * as Api from "../../cluster/contract/api.js"
 import type { Answer } from "../../cluster/http/answer.js"
-import { statusOf } from "../../edition/Annotations.js"
-import * as Fibers from "../../edition/Fibers.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import { interrupt } from "../../fibers/resumption.js"
+import * as OldParseResult from "../../old/ParseResult.js"
 import { badRequest } from "./refusals.js"
 
 export type Headers = { readonly [name: string]: string | undefined }
@@ -80,17 +80,18 @@ const serving = (route: Api.Route, handler: Untyped): Serving => {
       Effect.flatMap(([path, urlParams]) => handler({ path, urlParams, request })),
       Effect.match({
         onFailure: (refusal) => encoded(refusals, refusal),
-        onSuccess: (result) => HttpServerResponse.isServerResponse(result) ? result : encoded(route.successes, result)
+        onSuccess: (result) =>
+          HttpServerResponse.isHttpServerResponse(result) ? result : encoded(route.successes, result)
       })
     )
 }
 
 const decoded = (
-  schema: Schema.Schema.AnyNoContext | undefined,
+  schema: Schema.Codec<unknown, unknown> | undefined,
   texts: Texts["query"]
 ): Effect.Effect<unknown, Api.BadRequest> =>
-  schema === undefined ? Effect.void : Effect.mapError(Schema.decodeUnknown(schema)(texts), ({ issue }) => {
-    const { message, path } = ParseResult.ArrayFormatter.formatIssueSync(issue)[0]! // each error has an issue
+  schema === undefined ? Effect.void : Effect.mapError(Schema.decodeUnknownEffect(schema)(texts), ({ issue }) => {
+    const { message, path } = OldParseResult.ArrayFormatter.formatIssueSync(issue)[0]! // each error has an issue
     const name = String(path[0])
     // no message of Effect 4 shows the input
     const given = `, got ${JSON.stringify(texts[name])}`
@@ -104,13 +105,13 @@ const maxQuoted = 100
 const encoded = (schemas: Api.Route["successes"], value: unknown): Response => {
   const schema = schemas.find((one) => Schema.is(one)(value))
   if (schema === undefined) throw value
-  return HttpServerResponse.unsafeJson(Schema.encodeSync(schema)(value), { status: statusOf(schema) })
+  return HttpServerResponse.jsonUnsafe(Schema.encodeSync(schema)(value), { status: statusOf(schema) })
 }
 
 /** Returns a function that answers a request in a fiber of its own. The fiber is interrupted if the client leaves. */
 export const runnerOf = (app: App): Effect.Effect<(answer: Answer) => void> =>
-  Effect.map(Effect.runtime<never>(), (runtime) => {
-    const fork = Runtime.runFork(runtime)
+  Effect.map(Effect.context<never>(), (runtime) => {
+    const fork = Effect.runForkWith(runtime)
     return (answer) => {
       const { headers, method = "", url = "" } = answer.req
       // only `set-cookie` is a list, and no route reads it
@@ -119,12 +120,12 @@ export const runnerOf = (app: App): Effect.Effect<(answer: Answer) => void> =>
         Effect.suspend(() => app(request)).pipe(
           Effect.flatMap((response) => send(answer, response)),
           Effect.scoped,
-          Effect.catchAllCause((cause) => Effect.sync(() => answer.fail(cause))),
+          Effect.catchCause((cause) => Effect.sync(() => answer.fail(cause))),
           Effect.interruptible
         )
       )
       answer.whenOver(() => {
-        if (!answer.writableEnded) Fibers.interrupt(fiber)
+        if (!answer.writableEnded) interrupt(fiber)
       })
     }
   })
@@ -136,7 +137,7 @@ const send = (answer: Answer, response: Response): Effect.Effect<void, unknown, 
     const writer = writerOf(response)
     answer.writeHead(status, { ...headers })
     if (writer !== undefined && answer.req.method !== "HEAD") {
-      const drained = Effect.async<void>((resume) => void answer.once("drain", () => resume(Effect.void)))
+      const drained = Microtask.callback<void>((resume) => void answer.once("drain", () => resume(Effect.void)))
       yield* writer((part) => answer.write(typeof part === "string" ? Buffer.from(part) : part) ? Effect.void : drained)
     }
     answer.end(body._tag === "Uint8Array" ? body.body : undefined)

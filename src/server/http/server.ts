@@ -1,7 +1,7 @@
 /** The HTTP server of a node: the routes of `api.ts` over the store and its replica. */
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -12,7 +12,7 @@ import * as Prometheus from "../../cluster/http/prometheus.js"
 import type { Certificates } from "../../cluster/http/secrets.js"
 import type { Tokens } from "../../cluster/http/tokens.js"
 import type { BadInput } from "../../cluster/input/BadInput.js"
-import * as Sides from "../../edition/Sides.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { Address, NetworkService } from "../../network/Network.js"
 import type { Removal } from "../../services/consensus/internal/replica/members/removal.js"
 import type { KeyValueService } from "../../services/key-value/KeyValue.js"
@@ -93,7 +93,7 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
     const server = createServer(maxInFlight + Math.min(idleConnections, share), options.certificates)
     const gate = new RequestGate(server, maxInFlight, options.removal, options.isLocalOnly)
     const log = new EventLog()
-    yield* Effect.forkScoped(
+    yield* Microtask.forkScoped(
       Stream.runForEach(
         options.store.replica.statusChanges,
         (status) => Effect.map(Clock.currentTimeMillis, (millis) => log.see(status, millis))
@@ -168,7 +168,7 @@ const storeRoutes = (
   cas: ({ path: { key }, request, urlParams }) =>
     Effect.gen(function*() {
       const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
-      const { expected, value } = yield* Sides.toEffect(comparisonOf(body, maxValueBytes))
+      const { expected, value } = yield* Effect.fromResult(comparisonOf(body, maxValueBytes))
       const { found, written } = yield* Effect.mapError(
         store.compareAndSet(key, expected, value, urlParams),
         failure

@@ -1,13 +1,13 @@
 /** Describes the API at `/openapi.json`, and for browsers at `/docs`. This file is loaded for the first such request. */
-import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
-import * as OpenApi from "@effect/platform/OpenApi"
 import * as Effect from "effect/Effect"
+import * as OpenApi from "effect/http-api/OpenApi"
+import * as HttpServerRequest from "effect/http/HttpServerRequest"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
+import { statusOf } from "../../cluster/contract/Annotations.js"
 import { BadRequest, Forbidden, type Group, groups, type Route, Unauthorized } from "../../cluster/contract/api.js"
+import type { Endpoint } from "../../cluster/http/Endpoints.js"
+import * as HttpApis from "../../cluster/http/HttpApis.js"
 import { version } from "../../core/internal/version.js"
-import { statusOf } from "../../edition/Annotations.js"
-import type { Endpoint } from "../../edition/Endpoints.js"
-import * as HttpApis from "../../edition/HttpApis.js"
 
 const endpointOf = (route: Route): Endpoint => {
   const { description, gives, successes, takes } = route
@@ -41,9 +41,9 @@ const api = HttpApis.make(
 
 export const document = OpenApi.fromApi(api)
 
-export const json = HttpServerResponse.unsafeJson(document)
+export const json = HttpServerResponse.jsonUnsafe(document)
 
-export const page = Effect.promise(() => import("../../edition/Swagger.js")).pipe(
+export const page = Effect.promise(() => import("./swagger.js")).pipe(
   Effect.flatMap(({ pageOf }) => pageOf(api)),
   Effect.provideService(
     HttpServerRequest.HttpServerRequest,

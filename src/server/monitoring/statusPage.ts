@@ -4,7 +4,7 @@
  * The page holds no data, so it needs no token. Its script reads `/status` and `/metrics`, asks for a token if they
  * need one, and keeps it in memory. It loads nothing from elsewhere, and shows everything as text.
  */
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import { createHash } from "node:crypto"
 
 const style = `

@@ -2,18 +2,18 @@
  * Many small operations in one request. They are proposed in one turn of the event loop, so that the replica makes one
  * log entry of them.
  */
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
+import * as EffectResult from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Api from "../../cluster/contract/api.js"
 import { leaving, unreadRefusal } from "../../cluster/http/budget.js"
-import * as Sides from "../../edition/Sides.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { entryOf } from "../../protocols/key-value/Entries.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
@@ -40,14 +40,14 @@ export type ExecuteBatch = (
   body: string,
   headers: Headers,
   timeoutMillis: number | undefined,
-  onDone: (answer: Either.Either<Executed, Api.BadRequest | Api.TooLarge>) => void
+  onDone: (answer: EffectResult.Result<Executed, Api.BadRequest | Api.TooLarge>) => void
 ) => void
 
 export const executing =
   (store: KeyValueService, maxValueBytes: number, may: May): ExecuteBatch => (body, headers, timeoutMillis, onDone) => {
-    const read = Either.map(readBatch(body), ({ operations }) => operations.map(inFull))
-    if (Either.isLeft(read)) return onDone(Either.left(Sides.left(read)))
-    const operations = Sides.right(read)
+    const read = EffectResult.map(readBatch(body), ({ operations }) => operations.map(inFull))
+    if (EffectResult.isFailure(read)) return onDone(EffectResult.fail(read.failure))
+    const operations = read.success
     const refusal = (operation: Operation): Outcome | undefined => {
       const role = operation._tag === "Get" ? "read" : "write"
       const refusal = refusalOf(operation, maxValueBytes) ?? (may(headers, role, operation.key) ? undefined : denied)
@@ -61,8 +61,8 @@ export const executing =
     executeAll(store, operations, { isShort, refusal, room, timeoutMillis }, (outcomes) =>
       onDone(
         room.refusal === tooLargeOutcome && operations.every(({ _tag }) => _tag === "Get")
-          ? Either.left(answerTooLarge)
-          : Either.right({ contentType, body: { outcomes } })
+          ? EffectResult.fail(answerTooLarge)
+          : EffectResult.succeed({ contentType, body: { outcomes } })
       ))
   }
 
@@ -103,12 +103,12 @@ export const batchRoutes = (executeBatch: ExecuteBatch, maxValueBytes: number): 
   execute: ({ request, urlParams: { timeout } }) =>
     text(request, maxBodyBytes(maxValueBytes), maxValueBytes).pipe(
       Effect.flatMap((body) =>
-        Effect.async<Executed, Api.BadRequest | Api.TooLarge>((resume) =>
-          executeBatch(body, request.headers, timeout, (answer) => resume(Sides.toEffect(answer)))
+        Microtask.callback<Executed, Api.BadRequest | Api.TooLarge>((resume) =>
+          executeBatch(body, request.headers, timeout, (answer) => resume(Effect.fromResult(answer)))
         )
       ),
       // in the fiber: the callback of a replica must not throw
-      Effect.map(({ body, contentType }) => HttpServerResponse.unsafeJson(body, { contentType }))
+      Effect.map(({ body, contentType }) => HttpServerResponse.jsonUnsafe(body, { contentType }))
     )
 })
 
@@ -122,7 +122,7 @@ const inFull = (one: Operation | string): Operation => typeof one === "string" ?
 
 const isPlain = (one: unknown): one is Operation | string => {
   if (typeof one === "string") return true
-  if (!Predicate.isRecord(one) || typeof one["key"] !== "string") return false
+  if (!Predicate.isObject(one) || typeof one["key"] !== "string") return false
   const { _tag, expected, value } = one
   const fields = Object.keys(one).length
   if (_tag === "Get" || _tag === "Delete") return fields === 2
@@ -236,7 +236,7 @@ const encode: (refusal: typeof Api.Outcome.Type) => Outcome = Schema.encodeSync(
 
 /** A defect is not shown to the client. */
 const refusalBy = (cause: Cause.Cause<Unavailable | OutcomeUnknown>): Outcome =>
-  encode(Option.match(Cause.failureOption(cause), {
+  encode(Option.match(Cause.findErrorOption(cause), {
     onNone: () =>
       new Api.MaybeExecuted({
         executed: "unknown",

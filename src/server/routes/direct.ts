@@ -7,16 +7,15 @@
  * (`test/server/ServerTwins.live.test.ts`).
  */
 import * as Cause from "effect/Cause"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import * as EffectResult from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import type * as Http from "node:http"
+import { statusOf } from "../../cluster/contract/Annotations.js"
 import * as Api from "../../cluster/contract/api.js"
 import type { Answer } from "../../cluster/http/answer.js"
-import { statusOf } from "../../edition/Annotations.js"
-import * as Sides from "../../edition/Sides.js"
 import { entryOf } from "../../protocols/key-value/Entries.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
@@ -88,8 +87,8 @@ export const make = (
       withText(asked, maxComparisonBytes(maxValueBytes), (body) => {
         const { answer, key } = asked
         const comparison = comparisonOf(body, maxValueBytes)
-        if (Either.isLeft(comparison)) return refuse(answer, Sides.left(comparison))
-        const { expected, value } = Sides.right(comparison)
+        if (EffectResult.isFailure(comparison)) return refuse(answer, comparison.failure)
+        const { expected, value } = comparison.success
         propose(
           asked,
           { _tag: "CompareAndSet", key, from: expected ?? undefined, to: value },
@@ -157,8 +156,8 @@ const batching =
             request.headers as Record<string, string>,
             undefined,
             answer.guard((outcome) => {
-              if (Either.isLeft(outcome)) return refuse(answer, Sides.left(outcome))
-              const { body, contentType } = Sides.right(outcome)
+              if (EffectResult.isFailure(outcome)) return refuse(answer, outcome.failure)
+              const { body, contentType } = outcome.success
               respond(answer, executed, JSON.stringify(body), contentType)
             })
           )
@@ -216,7 +215,7 @@ const respond = (answer: Answer, status: number, body: string, contentType = "ap
 }
 
 /** Sends a response of the API, given in its encoded form. */
-const as = <S extends Schema.Schema.AnyNoContext>(schema: S) => {
+const as = <S extends Schema.Codec<unknown, unknown>>(schema: S) => {
   const status = statusOf(schema)
   return (answer: Answer, body: S["Encoded"]): void => respond(answer, status, JSON.stringify(body))
 }
@@ -231,7 +230,7 @@ const absent = as(Api.KeyNotFound)
 /** It has its fields in the order of the Schema, which depends on the edition. */
 const notFound = Schema.encodeSync(Api.KeyNotFound)(new Api.KeyNotFound({ key: "" }))
 
-const Refusal = Schema.Union(Api.BadRequest, Api.TooLarge, Api.NotExecuted, Api.MaybeExecuted)
+const Refusal = Schema.Union([Api.BadRequest, Api.TooLarge, Api.NotExecuted, Api.MaybeExecuted])
 const encodeRefusal = Schema.encodeSync(Refusal)
 
 const refuse = (answer: Answer, refusal: typeof Refusal.Type): void => {
@@ -240,7 +239,7 @@ const refuse = (answer: Answer, refusal: typeof Refusal.Type): void => {
 }
 
 const fail = (answer: Answer, cause: Cause.Cause<Unavailable | OutcomeUnknown>): void => {
-  const error = Cause.failureOption(cause)
+  const error = Cause.findErrorOption(cause)
   if (Option.isSome(error)) refuse(answer, failure(error.value))
   else answer.fail(cause)
 }

@@ -1,10 +1,9 @@
 /** The routes for many keys of the store. */
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Option from "effect/Option"
 import * as Api from "../../cluster/contract/api.js"
 import { maxEntries } from "../../cluster/contract/keys.js"
-import * as Sides from "../../edition/Sides.js"
 import type { Compacted, OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import { contentOf } from "../../services/key-value/internal/bytes.js"
 import type { KeyValueService, Leased, LeaseNotFound } from "../../services/key-value/KeyValue.js"
@@ -43,7 +42,7 @@ export const keysRoutes = (
   transact: ({ request, urlParams }) =>
     Effect.gen(function*() {
       const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
-      const transaction = yield* Sides.toEffect(transactionOf(body, maxValueBytes))
+      const transaction = yield* Effect.fromResult(transactionOf(body, maxValueBytes))
       const needs = needsOf(transaction)
       // an empty transaction enters the log too, and makes the store keep revisions
       if (needs.length === 0 && !may(request.headers, "write")) return yield* denied
@@ -54,7 +53,7 @@ export const keysRoutes = (
         (error) => refusal(error, maxValueBytes)
       )
       // encoding by the Schema takes as long as the transaction
-      return HttpServerResponse.unsafeJson(transacted satisfies typeof Api.Transacted.Encoded)
+      return HttpServerResponse.jsonUnsafe(transacted satisfies typeof Api.Transacted.Encoded)
     }),
   getBytes: ({ path: { key }, urlParams }) =>
     Effect.gen(function*() {
@@ -82,16 +81,16 @@ export const keysRoutes = (
   grantLease: ({ request, urlParams }) =>
     Effect.gen(function*() {
       if (!may(request.headers, "write")) return yield* denied
-      const { ttl } = yield* Sides.toEffect(leaseOf(yield* text(request, maxValueBytes, maxValueBytes)))
+      const { ttl } = yield* Effect.fromResult(leaseOf(yield* text(request, maxValueBytes, maxValueBytes)))
       return new Api.Leased(yield* leases.grant(request.headers, ttl, urlParams))
     }),
   keepAlive: ({ path: { lease }, request, urlParams }) =>
-    Effect.zipRight(
+    Effect.andThen(
       leases.check(request.headers, [lease], urlParams),
       leased(store.leases.keepAlive(lease, urlParams))
     ),
   revokeLease: ({ path: { lease }, request, urlParams }) =>
-    Effect.zipRight(
+    Effect.andThen(
       leases.check(request.headers, [lease], urlParams),
       leased(store.leases.revoke(lease, urlParams))
     )

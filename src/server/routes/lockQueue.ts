@@ -14,6 +14,7 @@
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Microtask from "../../fibers/Microtask.js"
 import { claimKey } from "../../protocols/key-value/Claims.js"
 import type { Entry } from "../../protocols/key-value/Entries.js"
 import { entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
@@ -143,7 +144,7 @@ export class LockQueue {
    * it, and returns false.
    */
   private next(name: string, lease: number, level: ReadLevel): Effect.Effect<boolean, Unavailable | LeaseNotFound> {
-    return Effect.async((resume) => {
+    return Microtask.callback((resume) => {
       let forget = () => {}
       this.store.replica.unsafeRead(
         (store, revision) => {

@@ -1,7 +1,7 @@
 /** The routes for locks and elections. */
 import * as Effect from "effect/Effect"
 import * as Api from "../../cluster/contract/api.js"
-import * as Sides from "../../edition/Sides.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { OutcomeUnknown, ProposeOptions, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { KeyValueService, LeaseNotFound } from "../../services/key-value/KeyValue.js"
 import { claimOf, failure, notExecuted } from "../http/refusals.js"
@@ -86,7 +86,7 @@ const claiming = (queue: LockQueue, { leases, maxValueBytes, source: { freshness
         Effect.as(Effect.sleep(wait), "late" as const),
         ttl === undefined
           ? Effect.never
-          : Effect.forever(Effect.delay(Effect.ignore(store.leases.keepAlive(lease)), ttl * 1_000 / 3))
+          : Microtask.forever(Effect.delay(Effect.ignore(store.leases.keepAlive(lease)), ttl * 1_000 / 3))
       ])
     )
 
@@ -113,11 +113,13 @@ const claiming = (queue: LockQueue, { leases, maxValueBytes, source: { freshness
       const withdraw = Effect.suspend((): Effect.Effect<unknown, Failure> => {
         if (own === undefined) return store.leases.revoke(lease) // without an answer, the client does not know it
         return isWaiting && !keepPlace ? queue.leave(key, lease) : Effect.void // it may have held the lock before
-      }).pipe(Effect.catchAll((error) => error._tag === "LeaseNotFound" ? Effect.void : stillThere))
+      }).pipe(Effect.catch((error) => error._tag === "LeaseNotFound" ? Effect.void : stillThere))
       const entered = Effect.tapError(queue.enter(key, lease, value, options), ({ _tag }) => {
-        if (_tag === "KeyTaken") return Effect.zipRight(Effect.ignore(withdraw), queue.skipTaken(key, options))
+        if (_tag === "KeyTaken") return Effect.andThen(Effect.ignore(withdraw), queue.skipTaken(key, options))
         // the claim may exist, or may yet: the answer does not wait for its end
-        return _tag === "OutcomeUnknown" && own === undefined ? Effect.forkDaemon(Effect.ignore(withdraw)) : Effect.void
+        return _tag === "OutcomeUnknown" && own === undefined
+          ? Microtask.forkDetach(Effect.ignore(withdraw))
+          : Effect.void
       })
       return yield* Effect.uninterruptibleMask((restore) =>
         Effect.flatMap(
@@ -125,7 +127,7 @@ const claiming = (queue: LockQueue, { leases, maxValueBytes, source: { freshness
           (claim) =>
             restore(answer(claim)).pipe(
               Effect.onInterrupt(() => Effect.ignore(withdraw)),
-              Effect.catchAll((error) => Effect.zipRight(withdraw, Effect.fail(error)))
+              Effect.catch((error) => Effect.andThen(withdraw, Effect.fail(error)))
             )
         )
       )
@@ -133,7 +135,7 @@ const claiming = (queue: LockQueue, { leases, maxValueBytes, source: { freshness
 
   return (key: string, request: Request, options: Waiting) =>
     Effect.gen(function*() {
-      const asked = yield* Sides.toEffect(claimOf(yield* text(request, maxValueBytes, maxValueBytes)))
+      const asked = yield* Effect.fromResult(claimOf(yield* text(request, maxValueBytes, maxValueBytes)))
       return yield* attempt(key, asked, request.headers, options).pipe(
         Effect.retry({ while: ({ _tag }) => _tag === "KeyTaken" && asked.lease === undefined && !gate.isDraining }),
         Effect.catchTag("KeyTaken", (error) => Effect.fail(asked.lease === undefined ? stopping : unusable(error)))

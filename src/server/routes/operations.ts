@@ -1,11 +1,10 @@
 /** The routes of an operator. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import * as Api from "../../cluster/contract/api.js"
 import * as NodeId from "../../core/NodeId.js"
-import * as Sides from "../../edition/Sides.js"
-import { turn } from "../../edition/time/EventLoop.js"
+import * as OldStream from "../../old/Stream.js"
 import type { Command, Store } from "../../protocols/key-value/KeyValue.js"
 import type { HasTail } from "../../services/consensus/internal/replica/logTail.js"
 import { readTail } from "../../services/consensus/internal/replica/logTail.js"
@@ -16,6 +15,7 @@ import { AdministrationRefused } from "../../services/consensus/ReplicatedStateM
 import type { KeySnapshot } from "../../services/key-value/internal/snapshot.js"
 import { snapshotAfter, snapshotOf } from "../../services/key-value/internal/snapshot.js"
 import type { KeyValueService } from "../../services/key-value/KeyValue.js"
+import { turn } from "../../time/EventLoop.js"
 import type { Head } from "../backupFormat.js"
 import { backupOf } from "../backupFormat.js"
 import { failure, notExecuted } from "../http/refusals.js"
@@ -75,17 +75,17 @@ interface Taken {
   readonly log?: Head["log"]
 }
 
-type Take = (store: Store, revision: number) => Either.Either<Taken, string>
+type Take = (store: Store, revision: number) => Result.Result<Taken, string>
 
-const applied: Take = (store, revision) => Either.right({ snapshot: snapshotOf(store, revision) })
+const applied: Take = (store, revision) => Result.succeed({ snapshot: snapshotOf(store, revision) })
 
 const tailOf = (replica: KeyValueService["replica"] & HasTail<Command>) =>
   replica[readTail]?.() ??
-    Either.left("this store has no log")
+    Result.fail("this store has no log")
 
 /** Takes all that a member holds. Without a leader it applies nothing, so its state alone may lack acknowledged writes. */
 const held = (replica: KeyValueService["replica"]): Take => (store) =>
-  Either.map(tailOf(replica), (tail) => ({
+  Result.map(tailOf(replica), (tail) => ({
     snapshot: snapshotAfter(store, tail),
     log: { term: tail.term, index: tail.index, unconfirmed: tail.unconfirmed }
   }))
@@ -108,21 +108,21 @@ export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options)
         const take = isLocal ? held(replica) : applied
         // the wait for the cluster can be interrupted, and the taking of the snapshot cannot
         const refused = replica.read(
-          (): Either.Either<unknown, string> => isLocal ? tailOf(replica) : Either.void,
+          (): Result.Result<unknown, string> => isLocal ? tailOf(replica) : Result.void,
           urlParams
         )
         yield* Effect.flatMap(
           Effect.mapError(refused, notExecuted),
-          (tail) => Sides.toEffect(Either.mapLeft(tail, incomplete))
+          (tail) => Effect.fromResult(Result.mapError(tail, incomplete))
         )
         const taken = replica.read(take, { level: "stale" }).pipe(
           Effect.mapError(notExecuted),
-          Effect.flatMap((found) => Sides.toEffect(Either.mapLeft(found, incomplete)))
+          Effect.flatMap((found) => Effect.fromResult(Result.mapError(found, incomplete)))
         )
         const { log, snapshot } = yield* Effect.acquireRelease(taken, (open) => Effect.sync(open.snapshot.close))
         const pieces = Stream.fromEffect(snapshot.count).pipe(
           Stream.map((keys) => backupOf(snapshot, { cluster, node, keys, log })),
-          Stream.flatMap((backup) => Stream.fromIteratorSucceed(backup, 1)),
+          OldStream.flatMap((backup) => Stream.fromIteratorSucceed(backup, 1)),
           Stream.tap(() => turn)
         )
         return streaming((write) => Stream.runForEach(pieces, write), { "content-type": "application/x-ndjson" })

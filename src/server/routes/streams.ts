@@ -2,11 +2,13 @@
  * The responses that are server-sent events: watches, and observers of elections. Each periodic event proves that the
  * member is fresh, and a stream ends when its member cannot serve.
  */
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Option from "effect/Option"
+import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import type * as Api from "../../cluster/contract/api.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { areApart } from "../../node/internal/identity/rules.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
 import { type Cursor, scopedCursor } from "../../services/consensus/internal/replica/client/Cursor.js"
@@ -51,7 +53,7 @@ const respond = ({ cluster = "synod", gate }: Source, request: Request, writer: 
 const openCursor = ({ replica }: Source, from: number, selection: Selection) =>
   scopedCursor(() => cursorOf(replica, from, selection))
 
-const periodically = <E>(effect: Effect.Effect<void, E>) => Effect.forever(Effect.delay(effect, progressMillis))
+const periodically = <E>(effect: Effect.Effect<void, E>) => Microtask.forever(Effect.delay(effect, progressMillis))
 
 /** Ends a stream whose parts run side by side. */
 const over = Effect.fail("over" as const)
@@ -61,7 +63,7 @@ const sideBySide = <E>(...parts: ReadonlyArray<Effect.Effect<void, E>>) =>
   Effect.all(parts, { concurrency: "unbounded", discard: true })
 
 const refuse = (message: string) =>
-  Effect.succeed(HttpServerResponse.unsafeJson({ _tag: "BadRequest", executed: false, message }, { status: 400 }))
+  Effect.succeed(HttpServerResponse.jsonUnsafe({ _tag: "BadRequest", executed: false, message }, { status: 400 }))
 
 const ofOtherCluster = "the watch has reached another cluster: check the endpoints, and list the keys again"
 
@@ -196,23 +198,23 @@ const writeChanges = ({ freshness, gate, replica }: Source, position: Position, 
     return { _tag: isTold ? "Report" : "Gap", revision } satisfies Signal
   })
   const closed = gate.closing.pipe(
-    Effect.zipRight(replica.read((_, revision) => revision, { level: "stale" })),
+    Effect.andThen(replica.read((_, revision) => revision, { level: "stale" })),
     Effect.flatMap((revision) => Effect.as(told(revision), { _tag: "Close", revision } satisfies Signal)),
-    Effect.orElse(() => Effect.never)
+    Effect.catch(() => Effect.never)
   )
   const tell = (signal: Effect.Effect<Signal>) =>
     Effect.flatMap(signal, (one) => {
       const text = position.textOf(one)
       const written = text === "" ? Effect.void : write(text)
-      return position.isOver ? Effect.zipRight(written, over) : written
+      return position.isOver ? Effect.andThen(written, over) : written
     })
   const later = sideBySide(
-    Effect.forever(tell(Effect.as(cursor.ready, { _tag: "Ready" }))),
-    periodically(tell(Effect.catchAll(report, refused))),
+    Microtask.forever(tell(Effect.as(cursor.ready, { _tag: "Ready" }))),
+    periodically(tell(Effect.catch(report, refused))),
     tell(Effect.flatMap(freshness.lost, refused)),
     tell(closed)
   )
-  return Effect.zipRight(write(position.progress()), Effect.ignore(later))
+  return Effect.andThen(write(position.progress()), Effect.ignore(later))
 }
 
 /** Answers with the holder of a lock: at the start, at each change, and periodically. Short holds may be missing. */
@@ -233,7 +235,7 @@ const writeHolders = (
 ) => {
   const look = Effect.mapError(queue.look(key, { level: "stale" }), notExecuted)
   // one look after the other, so that an earlier leader never follows a later one
-  const inTurn = Effect.unsafeMakeSemaphore(1).withPermits(1)
+  const inTurn = Semaphore.makeUnsafe(1).withPermits(1)
   let told: number | undefined
   const tell = (isDue: boolean) =>
     inTurn(Effect.flatMap(look, ([leader = null]) => {
@@ -247,11 +249,11 @@ const writeHolders = (
     (): Effect.Effect<void, Ending> => Array.isArray(cursor.take()) ? tell(false) : over
   )
   return sideBySide<Ending>(
-    Effect.zipRight(tell(true), Effect.forever(change)),
-    periodically(Effect.zipRight(freshness.confirm, tell(true))),
+    Effect.andThen(tell(true), Microtask.forever(change)),
+    periodically(Effect.andThen(freshness.confirm, tell(true))),
     Effect.flatMap(freshness.lost, Effect.fail),
-    Effect.zipRight(gate.draining, over)
-  ).pipe(Effect.catchAll((ending) => ending === "over" ? Effect.void : write(unavailable(ending))))
+    Effect.andThen(gate.draining, over)
+  ).pipe(Effect.catch((ending) => ending === "over" ? Effect.void : write(unavailable(ending))))
 }
 
 type Ending = Api.NotExecuted | "over"

@@ -2,13 +2,14 @@
  * Decides which HTTP requests a token permits. The target of a request says what it needs. A route that is not named
  * here needs the role `admin`, so a new route is closed until somebody opens it.
  */
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
+import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import type * as Http from "node:http"
 import type * as Api from "../../cluster/contract/api.js"
 import type { Answer } from "../../cluster/http/answer.js"
 import type { Role, Token, Tokens } from "../../cluster/http/tokens.js"
 import { permits } from "../../cluster/http/tokens.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { RequestGate } from "../http/requestGate.js"
 import { resolve } from "../http/requestTarget.js"
 import { type App, type Headers, streaming, writerOf } from "../http/routing.js"
@@ -74,7 +75,7 @@ export const refuseBy = (tokens: Tokens, gate: RequestGate): Refuse => ({ header
 export const whilePermitted = (tokens: Tokens | undefined, app: App): App =>
   tokens === undefined ? app : (request) => {
     const { headers, method, url } = request
-    const revoked = Effect.async<Refusal>((resume) => {
+    const revoked = Microtask.callback<Refusal>((resume) => {
       const check = (): void => {
         const refusal = refusalOf(tokens, method, url, headers["authorization"])
         if (refusal === undefined) return
@@ -86,7 +87,7 @@ export const whilePermitted = (tokens: Tokens | undefined, app: App): App =>
       return Effect.sync(() => tokens.listeners.delete(check))
     })
     if (isClaim(method, url)) {
-      const refused = Effect.map(revoked, ({ body, ...head }) => HttpServerResponse.unsafeJson(body, head))
+      const refused = Effect.map(revoked, ({ body, ...head }) => HttpServerResponse.jsonUnsafe(body, head))
       return Effect.raceFirst(app(request), refused)
     }
     return Effect.map(app(request), (response) => {

@@ -27,12 +27,12 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
-import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
+import * as OldEffect from "../../old/Effect.js"
 import type { Storage } from "../../storage/Storage.js"
 import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 import { type NodeLayer, rebuiltOnNode } from "../internal/onNode.js"
@@ -49,7 +49,7 @@ export { NodesSilent, UnknownProgram, UnknownVertex } from "./internal/graph/typ
  * @category tags
  */
 export class DistributedGraph
-  extends Context.Tag("synod/DistributedGraph")<DistributedGraph, DistributedGraphService>()
+  extends Context.Service<DistributedGraph, DistributedGraphService>()("synod/DistributedGraph")
 {}
 
 /**
@@ -71,7 +71,7 @@ export class DistributedGraph
 export const layer: NodeLayer<Options, DistributedGraph, StartError, Network | Storage> = rebuiltOnNode({
   tag: DistributedGraph,
   nameOf: ({ name = "graph" }) => `graph ${JSON.stringify(name)}`,
-  explicit: (options: Options) => Layer.scoped(DistributedGraph, make(options)),
+  explicit: (options: Options) => Layer.effect(DistributedGraph, make(options)),
   defaultsOf: ({ patience }, lostAfter) => ({ patience: patience ?? Math.max(60_000, 2 * lostAfter) }),
   facade: (use, { graph: { names } }): DistributedGraphService => ({
     names,
@@ -105,7 +105,7 @@ export const layer: NodeLayer<Options, DistributedGraph, StartError, Network | S
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<DistributedGraph, ConfigError | StartError, Network | Storage> => configured(options, layer)
 
 export {
@@ -149,7 +149,7 @@ export {
  * @since 0.2.0
  * @category operations
  */
-export const breadthFirstSearch = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.breadthFirstSearch)
+export const breadthFirstSearch = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.breadthFirstSearch)
 
 /**
  * Returns the smallest sum of weights on a path from a vertex to each other one.
@@ -164,7 +164,7 @@ export const breadthFirstSearch = Effect.serviceFunctionEffect(DistributedGraph,
  * @since 0.2.0
  * @category operations
  */
-export const shortestPaths = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.shortestPaths)
+export const shortestPaths = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.shortestPaths)
 
 /**
  * Returns the connected component of each vertex, named after its smallest vertex.
@@ -179,7 +179,7 @@ export const shortestPaths = Effect.serviceFunctionEffect(DistributedGraph, (gra
  * @since 0.2.0
  * @category operations
  */
-export const components = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.components)
+export const components = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.components)
 
 /**
  * Returns the PageRank of each vertex.
@@ -194,7 +194,7 @@ export const components = Effect.serviceFunctionEffect(DistributedGraph, (graph)
  * @since 0.2.0
  * @category operations
  */
-export const pageRank = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.pageRank)
+export const pageRank = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.pageRank)
 
 /**
  * Returns the community of each vertex, by label propagation.
@@ -209,7 +209,7 @@ export const pageRank = Effect.serviceFunctionEffect(DistributedGraph, (graph) =
  * @since 0.2.0
  * @category operations
  */
-export const communities = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.communities)
+export const communities = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.communities)
 
 /**
  * Returns the local clustering coefficient of each vertex.
@@ -224,7 +224,7 @@ export const communities = Effect.serviceFunctionEffect(DistributedGraph, (graph
  * @since 0.2.0
  * @category operations
  */
-export const clustering = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.clustering)
+export const clustering = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.clustering)
 
 /**
  * Runs a vertex program of the option `programs`, and returns its value for each vertex.
@@ -239,4 +239,4 @@ export const clustering = Effect.serviceFunctionEffect(DistributedGraph, (graph)
  * @since 0.2.0
  * @category operations
  */
-export const run = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.run)
+export const run = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.run)

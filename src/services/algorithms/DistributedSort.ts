@@ -26,10 +26,10 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
@@ -42,10 +42,12 @@ import process from "node:process"
 import * as ActorSystem from "../../actor/ActorSystem.js"
 import * as NodeId from "../../core/NodeId.js"
 import type { Protocol } from "../../core/Protocol.js"
-import { makeMutex } from "../../edition/Waits.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import { makeMutex } from "../../fibers/Waits.js"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
 import * as ProtocolNode from "../../node/ProtocolNode.js"
+import * as OldEffect from "../../old/Effect.js"
 import type { KindName, RecordName } from "../../protocols/sort/Kinds.js"
 import * as Kinds from "../../protocols/sort/Kinds.js"
 import * as Sort from "../../protocols/sort/Sort.js"
@@ -153,7 +155,7 @@ export interface Options {
   /** The folder for these files. Defaults to the system's folder for temporary files. */
   readonly folder?: string | undefined
   /** How often the coordinator asks its workers. Defaults to 500 ms. */
-  readonly interval?: Duration.DurationInput | undefined
+  readonly interval?: Duration.Input | undefined
   /**
    * The number of unanswered questions after which a worker is lost. Defaults to 10, because a node does not answer
    * while it sorts.
@@ -178,7 +180,9 @@ export interface Options {
  * @since 0.1.0
  * @category tags
  */
-export class DistributedSort extends Context.Tag("synod/DistributedSort")<DistributedSort, DistributedSortService>() {
+export class DistributedSort
+  extends Context.Service<DistributedSort, DistributedSortService>()("synod/DistributedSort")
+{
   /**
    * Starts the node, and provides its sort. Throws a `RangeError` immediately if `nodes` does not contain `node`, or
    * contains a node twice. On a `ClusterNode`, leave out both.
@@ -191,7 +195,7 @@ export class DistributedSort extends Context.Tag("synod/DistributedSort")<Distri
       const node = NodeId.make(options.node)
       if (!nodes.includes(node)) throw new RangeError(`sort: node ${JSON.stringify(node)} is not among nodes`)
       if (new Set(nodes).size < nodes.length) throw new RangeError("sort: a node is listed twice")
-      return Layer.scoped(DistributedSort, make(node, nodes, options)).pipe(
+      return Layer.effect(DistributedSort, make(node, nodes, options)).pipe(
         Layer.provide([ActorSystem.layerLocal({ node }), Storage.layerMemory])
       )
     },
@@ -244,7 +248,7 @@ export const layer = DistributedSort.layer
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<DistributedSort, ConfigError | StartError, Network> => configured(options, layer)
 
 /**
@@ -263,7 +267,7 @@ export const layerConfig = (
  * @since 0.2.0
  * @category operations
  */
-export const run = Effect.serviceFunctionEffect(DistributedSort, (sort) => sort.run)
+export const run = OldEffect.serviceFunctionEffect(DistributedSort, (sort) => sort.run)
 
 /**
  * Sorts a stream by way of a temporary dataset.
@@ -330,12 +334,12 @@ const make = (
       datasets,
       folder,
       memory,
-      patience: Duration.toMillis(interval) * (patience ?? 0),
+      patience: clampedMillis(interval) * (patience ?? 0),
       tell: (finished) => void own.node?.unsafeRequest(finished, () => {})
     })
-    const jobOffset = yield* Random.nextIntBetween(0, 2 ** 52)
+    const jobOffset = yield* Random.nextIntBetween(0, 2 ** 52, { halfOpen: true })
     const hosted = own.node = yield* ProtocolNode.make<Words<Plain>>({
-      protocol: protocolOf({ order: ascending, interval: Duration.toMillis(interval), jobOffset, patience }),
+      protocol: protocolOf({ order: ascending, interval: clampedMillis(interval), jobOffset, patience }),
       node,
       nodes,
       cluster: "sort",
@@ -354,7 +358,7 @@ const make = (
         own.onProgress = job.onProgress
       })
       // waits for the answer, because a node that stops right afterwards would not tell its workers
-      const abort = Effect.zipRight(Effect.ignore(hosted.request({ _tag: "Abort" })), datasets.remove(written))
+      const abort = Effect.andThen(Effect.ignore(hosted.request({ _tag: "Abort" })), datasets.remove(written))
       const sorted = sortInto(written, job, { begin, datasets, hosted, memory, nodes: nodes.length })
       return inTurn(Effect.onError(sorted, () => abort)).pipe(
         Effect.mapError((error) =>
@@ -367,7 +371,7 @@ const make = (
     return { run, stream: (kind, input) => streamed(datasets, folder, run, kind, input) }
   })
 
-const unique = Effect.map(Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER), (n) => n.toString(36))
+const unique = Effect.map(Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER, { halfOpen: true }), (n) => n.toString(36))
 
 /** Sorts into a dataset with a temporary name, and renames it. */
 const sortInto = (
@@ -415,15 +419,19 @@ const streamed = <E, R>(
   kind: Job["kind"],
   input: Stream.Stream<Uint8Array, E, R>
 ): Stream.Stream<Uint8Array, E | SortFailed | DatasetError, R> =>
-  Stream.unwrapScoped(Effect.gen(function*() {
+  Stream.unwrap(Effect.gen(function*() {
     // other programs use the folder too, and may have a node with the same name
     const name = path.join(folder, `synod-stream-${process.pid}-${yield* unique}`)
     yield* Effect.addFinalizer(() => datasets.remove(name))
-    const size = yield* Stream.runFoldEffect(input, 0, (at, chunk) =>
-      datasets.allocate(name, at + chunk.length).pipe(
-        Effect.zipRight(datasets.write(name, at, chunk)),
-        Effect.as(at + chunk.length)
-      ))
+    const size = yield* Stream.runFoldEffect(
+      input,
+      () => 0,
+      (at, chunk) =>
+        datasets.allocate(name, at + chunk.length).pipe(
+          Effect.andThen(datasets.write(name, at, chunk)),
+          Effect.as(at + chunk.length)
+        )
+    )
     yield* datasets.allocate(name, size)
     yield* run({ kind, input: name, output: name })
     return Stream.range(0, Math.ceil(size / pieceBytes) - 1).pipe(

@@ -371,7 +371,7 @@ export type TxEvent =
  */
 export interface RunOptions {
   /** Maximum time for all votes. After it the transaction aborts. Defaults to that of the layer. */
-  readonly prepareTimeout?: Duration.DurationInput | undefined
+  readonly prepareTimeout?: Duration.Input | undefined
   /**
    * By default, `run` returns when reads see the commit. With `allAcked` it always waits for every participant, and with
    * `decision` for none. A node that stops or is removed does not wait for the participants.
@@ -437,4 +437,4 @@ export interface TwoPhaseCommitService {
  * @since 0.1.0
  * @category tags
  */
-export class TwoPhaseCommit extends Context.Tag("synod/TwoPhaseCommit")<TwoPhaseCommit, TwoPhaseCommitService>() {}
+export class TwoPhaseCommit extends Context.Service<TwoPhaseCommit, TwoPhaseCommitService>()("synod/TwoPhaseCommit") {}

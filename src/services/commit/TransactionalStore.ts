@@ -22,12 +22,13 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as ActorSystem from "../../actor/ActorSystem.js"
 import * as NodeId from "../../core/NodeId.js"
+import { buildFresh } from "../../fibers/Instances.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { Codec } from "../../network/Codec.js"
 import { decodeSync, Writer } from "../../network/Codec.js"
 import type { Network } from "../../network/Network.js"
@@ -152,7 +153,7 @@ const open = (
   const { cluster = "synod", name } = options
   const self = NodeId.make(options.node)
   return Effect.gen(function*() {
-    const system = yield* Layer.build(ActorSystem.layerLocal({ node: self }))
+    const system = yield* buildFresh(ActorSystem.layerLocal({ node: self }))
     let journal: number | undefined
     let position = 0
     let halt: string | undefined
@@ -168,7 +169,7 @@ const open = (
       }),
       system
     )
-    yield* Effect.forkScoped(Effect.map(node.await, ({ reason }) => halt = haltOf(reason)))
+    yield* Microtask.forkScoped(Effect.map(node.await, ({ reason }) => halt = haltOf(reason)))
     yield* onOpen?.(() => node.unsafeState()?.store) ?? Effect.void
     const ask: Ask = (make, read) =>
       direct((onExit) => {
@@ -286,7 +287,7 @@ const openReplicated = (
           }).pipe(Effect.ignore)
         const look = (before: Held): Effect.Effect<never> =>
           Effect.flatMap(Effect.delay(held, patience), (now) =>
-            Effect.zipRight(
+            Effect.andThen(
               Effect.forEach(now, ([tx, host]) => before.has(tx) ? end(tx, host) : Effect.void, { discard: true }),
               look(now)
             ))
@@ -328,8 +329,8 @@ const participant = (
   const admitted = Effect.suspend(() => own.local?.admission ?? Effect.void)
   const getAll: TransactionalStore["getAll"] = (keys) =>
     Effect.map(
-      Effect.zipRight(admitted, ask(() => ({ _tag: "Read", keys }), asReply)),
-      (reply) => reply._tag === "Values" ? reply.values.map(Option.fromNullable) : []
+      Effect.andThen(admitted, ask(() => ({ _tag: "Read", keys }), asReply)),
+      (reply) => reply._tag === "Values" ? reply.values.map(Option.fromNullishOr) : []
     )
   const decide = (decision: "commit" | "abort") => (transaction: TxId) =>
     ask(() => ({ _tag: "Decide", transaction, decision }), asDone)

@@ -31,15 +31,18 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
-import * as Duration from "effect/Duration"
+import type { ConfigError } from "effect/Config"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as ActorSystem from "../../actor/ActorSystem.js"
 import * as NodeId from "../../core/NodeId.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { configured } from "../../network/internal/config.js"
 import type { Network, NetworkJoinError } from "../../network/Network.js"
+import * as OldEffect from "../../old/Effect.js"
 import type { Storage } from "../../storage/Storage.js"
 import type { Consensus, StartError } from "../consensus/ReplicatedStateMachine.js"
 import { currentLostAfter, stretched } from "../internal/lostAfter.js"
@@ -81,12 +84,12 @@ export interface Options {
    * How long a coordinator waits for votes. A participant that waits longer for the outcome asks its peers. Defaults to
    * 5 seconds, or to twice the `lostAfter` of a `ClusterNode` if that is longer.
    */
-  readonly prepareTimeout?: Duration.DurationInput | undefined
+  readonly prepareTimeout?: Duration.Input | undefined
   /**
    * The delay before a decision is sent or requested again. It doubles up to 16 times the first one. Defaults to 500
    * ms.
    */
-  readonly retryInterval?: Duration.DurationInput | undefined
+  readonly retryInterval?: Duration.Input | undefined
   /**
    * Maximum number of transactions at this node: those in progress, and the recent ones of one coordinator. No new one
    * begins above it. Defaults to 65,536.
@@ -139,7 +142,7 @@ export const layer: NodeLayer<Options, TwoPhaseCommit, StartError, Network | Sto
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<TwoPhaseCommit, ConfigError | StartError, Network | Storage> => configured(options, layer)
 
 /**
@@ -195,7 +198,7 @@ const amongMembers = onNode(needsOfMember, (options: Options) => layerOf(setting
  * @category layers
  */
 export const layerReplicatedConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<TwoPhaseCommit, ConfigError | StartError, Consensus | Network | Storage> =>
   configured(options, layerReplicated)
 
@@ -249,7 +252,7 @@ export const layerPaxosCommit: NodeLayer<PaxosCommitOptions, TwoPhaseCommit, Sta
  * @category layers
  */
 export const layerPaxosCommitConfig = (
-  options: Config.Config.Wrap<Parameters<typeof layerPaxosCommit>[0]>
+  options: Config.Wrap<Parameters<typeof layerPaxosCommit>[0]>
 ): Layer.Layer<TwoPhaseCommit, ConfigError | StartError, Network | Storage> => configured(options, layerPaxosCommit)
 
 /**
@@ -271,7 +274,7 @@ export const layerPaxosCommitConfig = (
  * @since 0.2.0
  * @category operations
  */
-export const run = Effect.serviceFunctionEffect(TwoPhaseCommit, (commit) => commit.run)
+export const run = OldEffect.serviceFunctionEffect(TwoPhaseCommit, (commit) => commit.run)
 
 const layerOf = <E, R>(settings: Settings, startNode: (settings: Settings) => Effect.Effect<CommitNode, E, R>) => {
   const started = Effect.flatMap(
@@ -279,7 +282,7 @@ const layerOf = <E, R>(settings: Settings, startNode: (settings: Settings) => Ef
     (lostAfter) => startNode({ ...settings, config: { voteTimeout: stretched(5_000, lostAfter), ...settings.config } })
   )
   return Layer.provide(
-    Layer.scoped(TwoPhaseCommit, Effect.flatMap(started, serve)),
+    Layer.effect(TwoPhaseCommit, Effect.flatMap(started, serve)),
     ActorSystem.layerLocal({ node: settings.node })
   )
 }
@@ -290,10 +293,10 @@ const serve = (
   Effect.gen(function*() {
     const service = make(node, yield* join(node), yield* joinBackups(node.settings.participants))
     yield* Effect.addFinalizer(() => node.participants.drain(() => node.events.isOver))
-    yield* Effect.forkScoped(node.participants.attend(outcomeOfHeld(node, service), node.suspect))
-    if (node.settings.member !== undefined) yield* Effect.forkScoped(takeOver(node, outcomeOfHeld(node, service)))
-    if (node.settings.config.mayForget !== true) yield* Effect.forkScoped(settleOrphans(node, service.outcome))
-    yield* Effect.forkScoped(node.participants.watch)
+    yield* Microtask.forkScoped(node.participants.attend(outcomeOfHeld(node, service), node.suspect))
+    if (node.settings.member !== undefined) yield* Microtask.forkScoped(takeOver(node, outcomeOfHeld(node, service)))
+    if (node.settings.config.mayForget !== true) yield* Microtask.forkScoped(settleOrphans(node, service.outcome))
+    yield* Microtask.forkScoped(node.participants.watch)
     return service
   })
 
@@ -314,14 +317,14 @@ const settingsOf = (options: Options): Settings => {
     throw new RangeError(`two-phase commit: node ${JSON.stringify(node)} is not among nodes`)
   }
   if (new Set(nodes).size < nodes.length) throw new RangeError("two-phase commit: a node is listed twice")
-  const retryInterval = Duration.toMillis(options.retryInterval ?? 500)
+  const retryInterval = clampedMillis(options.retryInterval ?? 500)
   return {
     node,
     nodes,
     cluster: options.cluster ?? "synod",
     participants: options.participants,
     config: {
-      ...(options.prepareTimeout !== undefined && { voteTimeout: Duration.toMillis(options.prepareTimeout) }),
+      ...(options.prepareTimeout !== undefined && { voteTimeout: clampedMillis(options.prepareTimeout) }),
       resendInterval: retryInterval,
       inquireInterval: retryInterval,
       maxInterval: 16 * retryInterval,

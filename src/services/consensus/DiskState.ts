@@ -40,7 +40,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
-import { onEach } from "../../edition/Instances.js"
+import { onEach } from "../../fibers/Instances.js"
 import type { Definition } from "./internal/replica/disk/engine.js"
 import type { Held } from "./internal/replica/disk/host.js"
 import { diskMachine } from "./internal/replica/disk/machine.js"
@@ -62,7 +62,9 @@ export type { Definition, Engine, OpenState } from "./internal/replica/disk/engi
  * @since 0.2.0
  * @category models
  */
-export interface TagClass<Self, Name extends string, T, C, R> extends Context.TagClass<Self, Name, Replica<T, C, R>> {
+export interface TagClass<Self, Name extends string, T, C, R>
+  extends Context.ServiceClass<Self, Name, Replica<T, C, R>>
+{
   /**
    * The machine, for `MachineChange`. Only `layer` and `replicate` start it.
    *
@@ -104,10 +106,10 @@ export const Tag =
     name: Name,
     definition: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
   ): TagClass<Self, Name, T, C, R> => {
-    const tag = Context.Tag(name)<Self, Replica<T, C, R>>()
+    const tag = Context.Service<Self, Replica<T, C, R>>()(name)
     const layer = onEach(
       Consensus,
-      Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => replicate(consensus, name, definition)))
+      Layer.effect(tag, Effect.flatMap(Consensus, (consensus) => replicate(consensus, name, definition)))
     )
     // a definition that is refused fails its layer, and not the import of its module
     const machine = { get: () => diskMachine(name, definition) }

@@ -33,17 +33,18 @@
  *
  * @since 0.2.0
  */
-import * as HttpClient from "@effect/platform/HttpClient"
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
-import * as Duration from "effect/Duration"
+import type { ConfigError } from "effect/Config"
 import * as Effect from "effect/Effect"
+import * as HttpClient from "effect/http/HttpClient"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import { checkUntestedEffect } from "../../actor/internal/untestedEffect.js"
-import { makeStopwatch } from "../../edition/time/Durations.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { configured } from "../../network/internal/config.js"
 import { tlsProblem } from "../../network/internal/tls.js"
+import { makeStopwatch } from "../../time/Durations.js"
 import { engine, makeClient, refusal, unavailable } from "./internal/shared-log/etcd/client.js"
 import { overClient, overUndici } from "./internal/shared-log/etcd/gateway.js"
 import { overGrpc } from "./internal/shared-log/etcd/grpc.js"
@@ -69,8 +70,8 @@ const make = <E, R>(
   transport: (endpoints: ReadonlyArray<string>) => Effect.Effect<Transport, E, R>
 ): Layer.Layer<SharedLog, E | LogError, Exclude<R, Scope.Scope>> => {
   const endpoints = [options.endpoints].flat().map((endpoint) => endpoint.replace(/\/+$/, ""))
-  const timeoutMillis = Duration.toMillis(options.timeout ?? "5 seconds")
-  const leaseMillis = Duration.toMillis(options.lease ?? "3 seconds")
+  const timeoutMillis = clampedMillis(options.timeout ?? "5 seconds")
+  const leaseMillis = clampedMillis(options.lease ?? "3 seconds")
   const appendBytes = (options.maxRequestBytes ?? 1_572_864) - overheadBytes
   if (endpoints.length === 0) throw new RangeError("etcd log: no endpoints")
   for (const endpoint of endpoints) {
@@ -84,7 +85,7 @@ const make = <E, R>(
     throw new RangeError(`etcd log: maxRequestBytes must be at least ${2 * overheadBytes}`)
   }
   const limits: Limits = { appendBytes, appendEntries: 8_192, pieceBytes: Math.min(appendBytes, 1_048_576) }
-  return Layer.scoped(
+  return Layer.effect(
     SharedLog,
     Effect.gen(function*() {
       yield* checkUntestedEffect
@@ -102,7 +103,7 @@ const make = <E, R>(
       if (version !== undefined && isTooOld(version)) {
         return yield* refusal("Version", `its version is ${version}, and ${leastVersion.join(".")} is needed`)
       }
-      yield* Effect.forkScoped(client.follow)
+      yield* Microtask.forkScoped(client.follow)
       return { engine, open: (name) => openLog(client, options.prefix ?? "synod", name, limits, leaseMillis) }
     })
   )
@@ -137,7 +138,7 @@ export const layer = (
     options,
     (endpoints) =>
       Effect.flatMap(
-        Effect.zipRight(checkTls(tls), overUndici(tls)),
+        Effect.andThen(checkTls(tls), overUndici(tls)),
         (gateway) => grpc ? overGrpc(endpoints, tls, gateway) : Effect.succeed(gateway)
       )
   )
@@ -164,7 +165,7 @@ const checkTls = (tls: Tls | undefined): Effect.Effect<void, LogRefused> =>
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Parameters<typeof layer>[0]>
+  options: Config.Wrap<Parameters<typeof layer>[0]>
 ): Layer.Layer<SharedLog, ConfigError | LogError> => configured(options, layer)
 
 /**
@@ -207,5 +208,5 @@ export const layerWithoutClient = (options: Options): Layer.Layer<SharedLog, Log
  * @category layers
  */
 export const layerWithoutClientConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<SharedLog, ConfigError | LogError, HttpClient.HttpClient> => configured(options, layerWithoutClient)

@@ -23,21 +23,24 @@
  * @since 0.2.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import * as ActorSystem from "../../actor/ActorSystem.js"
-import * as Durations from "../../edition/time/Durations.js"
+import { buildFresh } from "../../fibers/Instances.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { configured } from "../../network/internal/config.js"
 import { Network } from "../../network/Network.js"
 import { NodeHalted, RecoveryFailed } from "../../node/NodeError.js"
 import { layerMemory, Storage } from "../../storage/Storage.js"
+import * as Durations from "../../time/Durations.js"
 import type { Settings } from "./internal/replica/algorithm.js"
 import { schemasIn } from "./internal/replica/divergence/messages.js"
 import { withUniqueNames } from "./internal/replica/names.js"
@@ -120,7 +123,7 @@ export interface Options extends Omit<ReplicaOptions, "checkpointBytes" | "clust
  */
 export const layer = (options: Options): Layer.Layer<Consensus, LogError, SharedLog> => {
   const settings = settingsOf(options)
-  return Layer.scoped(
+  return Layer.effect(
     Consensus,
     Effect.gen(function*() {
       const service = yield* guarded(yield* SharedLog, settings)
@@ -130,7 +133,7 @@ export const layer = (options: Options): Layer.Layer<Consensus, LogError, Shared
       return withUniqueNames(settings.node, {
         algorithm: "shared-log",
         replicate: (machine) =>
-          Effect.mapInputContext(
+          Effect.updateContext(
             start(settings, machine, replaced),
             // the context of the machine may have the log without its guard
             (scope: Context.Context<Scope.Scope>) => Context.add(Context.merge(context, scope), SharedLog, service)
@@ -158,7 +161,7 @@ export const layer = (options: Options): Layer.Layer<Consensus, LogError, Shared
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<Consensus, ConfigError | LogError, SharedLog> => configured(options, layer)
 
 type LogSettings = Settings & { readonly snapshotEvery: number }
@@ -188,7 +191,7 @@ const start = <S, C, R>(
     const openPart = (part: string) => Effect.suspend(() => service.open(nameOf(settings.cluster, machine.name, part)))
     // this log opens at its first use, and must stay open for the snapshots of the stop
     const lasting = yield* Effect.acquireRelease(Scope.make(), (scope, exit) => Scope.close(scope, exit))
-    const announcements = new Announcements(Scope.extend(openPart("announcements"), lasting), schemas)
+    const announcements = new Announcements(Scope.provide(openPart("announcements"), lasting), schemas)
     const hold = new SnapshotHold(settings.node, logs.commands, entries, written, announcements)
     yield* assertReplayable(logs.commands, entries, hold, settings, written)
     const { commands } = logs
@@ -209,7 +212,7 @@ const start = <S, C, R>(
       appendBytes,
       appendEntries: logs.commands.limits.appendEntries
     }
-    const storage = yield* Layer.build(layerMemory)
+    const storage = yield* buildFresh(layerMemory)
     return yield* replicate(
       { ...settings, largestEntry: { bytes: appendBytes, option: "the largest append of the shared log" } },
       machine,
@@ -276,8 +279,8 @@ const assertReplayable = <S, C, R>(
     const snapshot = Option.getOrUndefined(yield* commands.snapshot.load)
     if (snapshot !== undefined) {
       const { data, index, layout } = yield* entries.load(snapshot)
-      const read = Either.try({ try: () => layout && written.renewed(data, layout, index), catch: (error) => error })
-      const refusal = Either.getOrUndefined(Either.flip(read))
+      const read = Result.try({ try: () => layout && written.renewed(data, layout, index), catch: (error) => error })
+      const refusal = Result.getOrUndefined(Result.flip(read))
       if (refusal instanceof NodeHalted) return refusal.detail
     }
     const covered = snapshot?.position ?? 0
@@ -395,9 +398,8 @@ const persistently = <A, E extends { readonly _tag: string }, R>(
   millis: number
 ): Effect.Effect<A, E, R> =>
   Durations.steadily(Effect.retry(effect, {
-    schedule: Schedule.exponential("50 millis").pipe(
-      Schedule.either(Schedule.spaced("1 second")),
-      Schedule.upTo(millis)
+    schedule: Schedule.min([Schedule.exponential("50 millis"), Schedule.spaced("1 second")]).pipe(
+      Schedule.upTo({ duration: millis })
     ),
     while: ({ _tag }) => _tag === "LogUnavailable" || _tag === "LogOutcomeUnknown"
   }))
@@ -485,16 +487,16 @@ const claim = (
     })
     const first = yield* Effect.timeoutOption(log.campaign(node), claimMillis)
     // a campaign also waits for an engine that is away
-    if (Option.isNone(first)) return yield* Effect.zipRight(log.head, taken)
+    if (Option.isNone(first)) return yield* Effect.andThen(log.head, taken)
     const replaced = yield* Deferred.make<NodeHalted>()
     const detail =
       `another process has taken the name ${JSON.stringify(node)} in the cluster ${JSON.stringify(cluster)} ` +
       "while this one was paused or cut off. End this process, or start it with another name"
     yield* keepName(log, node, first.value).pipe(
-      Effect.zipRight(Effect.logError(`${node} stops: ${detail}`)),
-      Effect.zipRight(Deferred.succeed(replaced, new NodeHalted({ detail }))),
+      Effect.andThen(ObservedLog.error(`${node} stops: ${detail}`)),
+      Effect.andThen(Deferred.succeed(replaced, new NodeHalted({ detail }))),
       Effect.interruptible,
-      Effect.forkScoped
+      Microtask.forkScoped
     )
-    return Deferred.await(replaced)
+    return Microtask.awaitDeferred(replaced)
   })

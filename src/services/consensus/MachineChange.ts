@@ -31,15 +31,15 @@
  * @since 0.2.0
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
-import { edition } from "../../edition/Schemas.js"
+import * as Result from "effect/Result"
 import type { Codec } from "../../network/Codec.js"
 import { classNotesOf } from "../../network/codec/conformance/classValues.js"
 import { isSame } from "../../network/codec/description/description.js"
 import { editionDifferences } from "../../network/codec/description/editions.js"
 import { differenceOf, isUnsafe } from "../../network/codec/translation/differences.js"
 import { isUndeclared } from "../../network/codec/translation/edits.js"
+import { edition } from "../../network/codec/tree/Schemas.js"
 import * as SchemaChange from "../../network/SchemaChange.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { classKeyEdits } from "./internal/replica/outcomes/keyEdits.js"
@@ -563,8 +563,8 @@ const descriptionOf = <S, C, R>(side: Definition<S, C, R> | Description | string
 }
 
 const parse = (text: string): unknown =>
-  Either.getOrThrowWith(
-    Either.try(() => JSON.parse(text.replace(/^\uFEFF/, "")) as unknown),
+  Result.getOrThrowWith(
+    Result.try(() => JSON.parse(text.replace(/^\uFEFF/, "")) as unknown),
     (error) => new SchemaChange.InvalidDescription({ reason: `it is not JSON: ${String(error)}` })
   )
 
@@ -573,7 +573,7 @@ const isDescription = (json: unknown): json is Description =>
   Predicate.hasProperty(json, "synod") && json.synod === "machine/1" &&
   Predicate.hasProperty(json, "name") && typeof json.name === "string" &&
   Predicate.hasProperty(json, "version") && typeof json.version === "number" &&
-  parts.every((part) => Predicate.hasProperty(json, part) && Predicate.isRecord(json[part])) &&
+  parts.every((part) => Predicate.hasProperty(json, part) && Predicate.isObject(json[part])) &&
   (!Predicate.hasProperty(json, "earlier") ||
-    (Array.isArray(json.earlier) && json.earlier.every(Predicate.isRecord))) &&
+    (Array.isArray(json.earlier) && json.earlier.every(Predicate.isObject))) &&
   (!Predicate.hasProperty(json, "from") || isDescription(json.from))

@@ -6,13 +6,16 @@
  */
 import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as Choice from "../../core/Choice.js"
 import * as Rules from "../../core/internal/faultSettings.js"
-import * as Streams from "../../edition/Streams.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as Streams from "../../fibers/Streams.js"
+import * as OldStream from "../../old/Stream.js"
 import { campaign } from "./internal/shared-log/lease.js"
 import { Ledger } from "./internal/shared-log/memory.js"
 import type { Limits, Log, SharedLogService } from "./internal/shared-log/types.js"
@@ -52,9 +55,9 @@ export interface Options {
   readonly step?: number | undefined
   readonly limits?: Partial<Limits> | undefined
   /** How long a client waits for an answer. Defaults to 1 second. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /** How long a leadership outlasts its last sign of life. Defaults to 3 seconds. */
-  readonly lease?: Duration.DurationInput | undefined
+  readonly lease?: Duration.Input | undefined
   /**
    * Starts a request that is on its way. Defaults to a fiber that its client forks.
    *
@@ -120,7 +123,7 @@ export interface MemoryLog {
 export const make = (options: Options = {}): MemoryLog => {
   const limits: Limits = { appendBytes: 4_194_304, appendEntries: 1_024, pieceBytes: 262_144, ...options.limits }
   const choice = Rules.choiceOf(Rules.checked("MemoryLog", "options", optionsRule, options)) ?? Choice.random(0)
-  const { now = Effect.map(Clock.currentTimeNanos, (nanos) => Number(nanos) / 1e6) } = options
+  const { now = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6) } = options
   const ledgers = new Map<string, Ledger>()
   const connections = new Connections(choice, options.timeout ?? "1 second", options.faults ?? {}, options.fork)
 
@@ -144,7 +147,7 @@ export const make = (options: Options = {}): MemoryLog => {
         return () => ledger.listeners.delete(push)
       }).pipe(Stream.filter(() => !connections.cuts.has(client))),
       campaign: (candidate) => {
-        const millis = Duration.toMillis(options.lease ?? "3 seconds")
+        const millis = clampedMillis(options.lease ?? "3 seconds")
         const leased = <A>(f: (now: number) => A) => request(() => Effect.map(now, f))
         return campaign({
           millis,
@@ -156,12 +159,12 @@ export const make = (options: Options = {}): MemoryLog => {
       snapshot: {
         save: ({ pieces, position }) =>
           Effect.flatMap(
-            Stream.runCollect(pieces),
+            OldStream.runCollect(pieces),
             (all) => request(() => reader.save({ position, pieces: [...all] }))
           ),
         load: request(() => Effect.sync(() => ledger.snapshot)).pipe(
           Effect.map((found) =>
-            Option.map(Option.fromNullable(found), ({ pieces, position }) => ({
+            Option.map(Option.fromNullishOr(found), ({ pieces, position }) => ({
               position,
               pieces: Stream.mapEffect(Stream.fromIterable(pieces), (piece) => request(() => Effect.succeed(piece)))
             }))
@@ -216,16 +219,18 @@ class Connections {
 
   constructor(
     private readonly choice: Choice.Choice,
-    private readonly timeout: Duration.DurationInput,
+    private readonly timeout: Duration.Input,
     public faults: Faults,
-    private readonly fork: NonNullable<Options["fork"]> = Effect.forkDaemon
+    private readonly fork: NonNullable<Options["fork"]> = Microtask.forkDetach
   ) {}
 
   private readonly way = Effect.suspend(() => {
     const { delay = 0 } = this.faults
     return delay > 0 ? Effect.sleep(this.choice.below(delay + 1, "delay")) : Effect.void
   })
-  private readonly open = Effect.suspend(() => this.gate === undefined ? Effect.void : Deferred.await(this.gate))
+  private readonly open = Effect.suspend(() =>
+    this.gate === undefined ? Effect.void : Microtask.awaitDeferred(this.gate)
+  )
 
   /** Sends a request, which the engine executes on its own, whatever becomes of the client. */
   ask<A, E, L>(
@@ -240,21 +245,18 @@ class Connections {
       if (delay === 0 && loss === 0 && this.gate === undefined) return run
       const fate = choice.below(1_000_000, "loss") < loss * 1_000_000 ? 1 + choice.below(3, "fate") : 0
       const reset = Effect.suspend(() => Effect.fail(lost("connection reset")))
-      if (fate === 1) return Effect.zipRight(way, reset)
+      if (fate === 1) return Effect.andThen(way, reset)
       return Effect.gen(function*() {
         const answer = yield* Deferred.make<A, E>()
         yield* fork(
           Deferred.complete(answer, Effect.cached(run).pipe(Effect.flatten)).pipe(
-            (done) => Effect.zipRight(Effect.zipRight(way, open), done)
+            (done) => Effect.andThen(Effect.andThen(way, open), done)
           )
         )
         if (fate === 2) return yield* reset
-        const answered = yield* Effect.zipLeft(Deferred.await(answer), way)
+        const answered = yield* Effect.tap(Microtask.awaitDeferred(answer), way)
         return fate === 3 || cuts.has(client) ? yield* reset : answered
-      }).pipe(Effect.timeoutFail({
-        duration: this.timeout,
-        onTimeout: () => lost("no answer in time")
-      }))
+      }).pipe(Effect.timeoutOrElse({ duration: this.timeout, orElse: () => Effect.fail(lost("no answer in time")) }))
     })
   }
 }

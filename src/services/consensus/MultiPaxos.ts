@@ -19,13 +19,14 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as ActorSystem from "../../actor/ActorSystem.js"
 import * as Quorum from "../../core/Quorum.js"
+import { clampedMillis } from "../../fibers/clamping.js"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
 import type { Storage } from "../../storage/Storage.js"
@@ -56,7 +57,7 @@ export interface Options extends ReplicaOptions {
    */
   readonly joins?: boolean | undefined
   /** The time between two heartbeats. It should be longer than a round trip. Defaults to 50 ms. */
-  readonly beatInterval?: Duration.DurationInput | undefined
+  readonly beatInterval?: Duration.Input | undefined
   /** The number of unanswered heartbeats after which a node counts as down. Defaults to 4. */
   readonly patience?: number | undefined
   /**
@@ -91,7 +92,7 @@ export const layer = (options: Options): Layer.Layer<Consensus, never, Network |
       listing(settings, {
         algorithm: "multi-paxos",
         replicate: (machine) =>
-          Effect.mapInputContext(
+          Effect.updateContext(
             replicate(settings, machine, (capacity) => multiPaxos(settings, machine, capacity)),
             (scope) => Context.merge(context, scope)
           )
@@ -114,11 +115,11 @@ export const layer = (options: Options): Layer.Layer<Consensus, never, Network |
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<Consensus, ConfigError, Network | Storage> => configured(options, layer)
 
 const settingsOf = (options: Options): Settings & MultiPaxosSettings => {
-  const beatInterval = Duration.toMillis(options.beatInterval ?? 50)
+  const beatInterval = clampedMillis(options.beatInterval ?? 50)
   const patience = options.patience ?? 4
   const settings = decide("multi-paxos", options, 4 * beatInterval * (patience + 2), options.joins)
   if (!(beatInterval >= 1)) throw new RangeError("multi-paxos: beatInterval must be at least 1 ms")

@@ -23,9 +23,9 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as PubSub from "effect/PubSub"
@@ -33,7 +33,8 @@ import * as Stream from "effect/Stream"
 import { generateKeyPairSync } from "node:crypto"
 import * as ActorSystem from "../../actor/ActorSystem.js"
 import * as Quorum from "../../core/Quorum.js"
-import { publish } from "../../edition/Topics.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import { publish } from "../../fibers/Topics.js"
 import { configured } from "../../network/internal/config.js"
 import { Network } from "../../network/Network.js"
 import { RecoveryFailed } from "../../node/NodeError.js"
@@ -91,7 +92,7 @@ export interface Options extends ReplicaOptions {
    * How long a command may wait before its node asks for another primary. Doubles with each primary that fails, and
    * returns when commands are quick again. Defaults to 1 second.
    */
-  readonly patience?: Duration.DurationInput | undefined
+  readonly patience?: Duration.Input | undefined
 }
 
 /**
@@ -109,7 +110,7 @@ export interface Options extends ReplicaOptions {
  * @since 0.1.0
  * @category tags
  */
-export class Evidence extends Context.Tag("synod/Pbft/Evidence")<Evidence, Stream.Stream<Types.Evidence>>() {}
+export class Evidence extends Context.Service<Evidence, Stream.Stream<Types.Evidence>>()("synod/Pbft/Evidence") {}
 
 /**
  * Provides PBFT. Throws a `RangeError` for invalid options: an invalid node id, a node that is not in `nodes`, fewer
@@ -143,8 +144,8 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
         withUniqueNames(settings.node, {
           algorithm: "pbft",
           replicate: (machine) =>
-            Effect.mapInputContext(
-              Effect.zipRight(
+            Effect.updateContext(
+              Effect.andThen(
                 options.faults === 0 ? Effect.void : refuseNewAndSmall(settings),
                 replicate(
                   settings,
@@ -185,7 +186,7 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<Consensus | Evidence, ConfigError, Network | Storage> => configured(options, layer)
 
 const refuseNewAndSmall = ({ node, nodes }: Settings) =>
@@ -199,7 +200,7 @@ const refuseNewAndSmall = ({ node, nodes }: Settings) =>
   })
 
 const settingsOf = (options: Options): Settings & PbftSettings => {
-  const patience = Duration.toMillis(options.patience ?? 1_000)
+  const patience = clampedMillis(options.patience ?? 1_000)
   const settings = decide("pbft", options, 4 * patience)
   if (!(patience >= 1)) throw new RangeError("pbft: patience must be at least 1 ms")
   const faults = options.faults ?? Math.floor((settings.nodes.length - 1) / 3)

@@ -31,11 +31,12 @@
  */
 import * as PgClients from "@effect/sql-pg/PgClient"
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { configured } from "../../network/internal/config.js"
+import * as OldLayer from "../../old/Layer.js"
 import { layerClient } from "../../postgres/connect.js"
 import { checkClient } from "../../postgres/driver.js"
 import { startMillisOf } from "../../postgres/start.js"
@@ -58,19 +59,19 @@ export interface Options {
   /** The schema that has the tables. Any name of at most 63 bytes. Defaults to "synod". */
   readonly schema?: string | undefined
   /** How long a statement may take. Defaults to 5 seconds. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /**
    * How long the leadership and the name of a node outlast its last sign of life, by the clock of the server. At least
    * 100 ms. Defaults to 3 seconds.
    */
-  readonly lease?: Duration.DurationInput | undefined
+  readonly lease?: Duration.Input | undefined
   /**
    * How long the start waits for a server that cannot be reached, is starting, is a standby or has too many connections.
    * With 0 it makes one attempt. Defaults to 1 minute.
    *
    * @since 0.5.0
    */
-  readonly startTimeout?: Duration.DurationInput | undefined
+  readonly startTimeout?: Duration.Input | undefined
 }
 
 /**
@@ -93,7 +94,7 @@ export interface Options {
  * @category layers
  */
 export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, PgClient> =>
-  Layer.scoped(
+  Layer.effect(
     SharedLog,
     Effect.map(logsOf(options), ({ server, service }) => {
       unguarded.set(service, server)
@@ -119,7 +120,7 @@ export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, P
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<SharedLog, ConfigError | LogError, PgClient> => configured(options, layer)
 
 /**
@@ -139,10 +140,13 @@ export const layerConfig = (
  * @category layers
  */
 export const layerConnect = (
-  connection: PgClients.PgClientConfig,
+  connection: PgClients.PgPoolConfig,
   options: Options = {}
 ): Layer.Layer<SharedLog, LogError> =>
-  Layer.provide(layer(options), Layer.mapError(layerClient(connection, startMillisOf(options.startTimeout)), failure))
+  Layer.provide(
+    layer(options),
+    OldLayer.mapError(layerClient(connection, startMillisOf(options.startTimeout)), failure)
+  )
 
 /**
  * `layerConnect` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -159,8 +163,8 @@ export const layerConnect = (
  * @category layers
  */
 export const layerConnectConfig = (
-  connection: Config.Config.Wrap<PgClients.PgClientConfig>,
-  options: Config.Config.Wrap<Options> = {}
+  connection: Config.Wrap<PgClients.PgPoolConfig>,
+  options: Config.Wrap<Options> = {}
 ): Layer.Layer<SharedLog, ConfigError | LogError> =>
   configured(connection, (client) => configured(options, (values) => layerConnect(client, values)))
 
@@ -186,6 +190,6 @@ export const migrate = (options: Pick<Options, "schema"> = {}): Effect.Effect<vo
   return Effect.flatMap(
     PgClient,
     (client) =>
-      Effect.mapError(Effect.zipRight(checkClient(client), prepare(client.withoutTransforms(), tables)), startFailure)
+      Effect.mapError(Effect.andThen(checkClient(client), prepare(client.withoutTransforms(), tables)), startFailure)
   )
 }

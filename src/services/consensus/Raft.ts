@@ -19,12 +19,13 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as ActorSystem from "../../actor/ActorSystem.js"
+import { clampedMillis } from "../../fibers/clamping.js"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
 import type { Storage } from "../../storage/Storage.js"
@@ -55,9 +56,9 @@ export interface Options extends ReplicaOptions {
    */
   readonly joins?: boolean | "by itself" | undefined
   /** A leader that is silent for this time is replaced within twice the time. Defaults to 300 ms. */
-  readonly electionTimeout?: Duration.DurationInput | undefined
+  readonly electionTimeout?: Duration.Input | undefined
   /** At most a third of `electionTimeout`. Defaults to a fifth of it. */
-  readonly heartbeatInterval?: Duration.DurationInput | undefined
+  readonly heartbeatInterval?: Duration.Input | undefined
   /**
    * The largest difference between the speeds of two clocks, as a fraction: 0.01 is one percent. Enables reads of the
    * level `lease`, which are stale if a clock drifts more. Without this option there are no leases.
@@ -99,7 +100,7 @@ export const layer = (options: Options): Layer.Layer<Consensus, never, Network |
       listing(settings, {
         algorithm: "raft",
         replicate: (machine) =>
-          Effect.mapInputContext(
+          Effect.updateContext(
             replicate(settings, machine, (capacity) => raft(settings, machine, capacity)),
             (scope) => Context.merge(context, scope)
           )
@@ -122,14 +123,14 @@ export const layer = (options: Options): Layer.Layer<Consensus, never, Network |
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<Consensus, ConfigError, Network | Storage> => configured(options, layer)
 
 const settingsOf = (options: Options): Settings & RaftSettings => {
-  const electionTimeout = Duration.toMillis(options.electionTimeout ?? 300)
+  const electionTimeout = clampedMillis(options.electionTimeout ?? 300)
   const heartbeatInterval = options.heartbeatInterval === undefined
     ? electionTimeout / 5
-    : Duration.toMillis(options.heartbeatInterval)
+    : clampedMillis(options.heartbeatInterval)
   const settings = decide("raft", options, 4 * electionTimeout, Boolean(options.joins))
   if (!(electionTimeout >= 1)) throw new RangeError(`raft: electionTimeout must be at least 1 ms`)
   if (!(heartbeatInterval * 3 <= electionTimeout)) {

@@ -27,9 +27,10 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Metric from "effect/Metric"
 import * as Schedule from "effect/Schedule"
-import * as Metrics from "../../edition/Metrics.js"
-import * as Durations from "../../edition/time/Durations.js"
+import * as Metrics from "../../fibers/Metrics.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { Network } from "../../network/Network.js"
+import * as Durations from "../../time/Durations.js"
 import type { Family } from "./internal/replica/status/metrics.js"
 import { networkFamilies, replicaFamilies } from "./internal/replica/status/metrics.js"
 import type { Replica } from "./ReplicatedStateMachine.js"
@@ -58,9 +59,9 @@ import type { Replica } from "./ReplicatedStateMachine.js"
  */
 export const layer = <S, C, R, E, Env>(
   replica: Effect.Effect<Replica<S, C, R>, E, Env>,
-  interval: Duration.DurationInput = "10 seconds"
+  interval: Duration.Input = "10 seconds"
 ): Layer.Layer<never, E, Env | Network> =>
-  Layer.scopedDiscard(Effect.gen(function*() {
+  Layer.effectDiscard(Effect.gen(function*() {
     const { stats, status } = yield* replica
     const network = yield* Network
     const before = new Map<string, number>()
@@ -70,7 +71,7 @@ export const layer = <S, C, R, E, Env>(
       for (const family of families) update(family, now.node, before)
     })
     yield* report
-    yield* Effect.forkScoped(Durations.patiently(Effect.schedule(report, Schedule.spaced(interval))))
+    yield* Microtask.forkScoped(Durations.patiently(Effect.schedule(report, Schedule.spaced(interval))))
   }))
 
 /** A counter of Effect takes the difference to the last value. */

@@ -3,9 +3,10 @@
  *
  * @since 0.1.0
  */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import type { Backoff } from "../../actor/Supervision.js"
 import * as NodeId from "../../core/NodeId.js"
+import { clampedMillis } from "../../fibers/clamping.js"
 import type { Settings } from "./internal/replica/algorithm.js"
 import { defaults, type Portions } from "./internal/replica/limits.js"
 
@@ -22,7 +23,7 @@ export interface ReplicaOptions {
   /** The name of the cluster. Data of another cluster are refused. Defaults to "synod". */
   readonly cluster?: string | undefined
   /** The default deadline of commands and reads. Defaults to 5 seconds. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /**
    * The seed of the algorithm's random choices, which include the number of a blank disk. Only for tests. Defaults to a
    * seed from Effect's Random.
@@ -78,7 +79,7 @@ export interface ReplicaOptions {
    */
   readonly restarts?: {
     readonly intensity?: number | undefined
-    readonly period?: Duration.DurationInput | undefined
+    readonly period?: Duration.Input | undefined
     readonly backoff?: Backoff | undefined
   } | undefined
 }
@@ -112,7 +113,7 @@ export const decide = (
     node,
     nodes,
     cluster: options.cluster ?? "synod",
-    timeout: Duration.toMillis(options.timeout ?? 5_000),
+    timeout: clampedMillis(options.timeout ?? 5_000),
     attemptMillis: Math.max(1_000, failoverMillis),
     seed: options.seed,
     maxInflight: options.maxInflight ?? 8,

@@ -43,7 +43,7 @@ import type * as Stream from "effect/Stream"
 import type { SpawnError } from "../../actor/ActorError.js"
 import type { OutcomeUnknown } from "../../actor/declare/internal/errors.js"
 import type { NodeId } from "../../core/NodeId.js"
-import { onEach } from "../../edition/Instances.js"
+import { onEach } from "../../fibers/Instances.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
 import { joinSetting } from "../../node/internal/identity/policy.js"
 import type { RecoveryFailed } from "../../node/NodeError.js"
@@ -227,7 +227,7 @@ export interface Applied<out C, out R> {
  */
 export interface ProposeOptions {
   /** The deadline. Defaults to the `timeout` of the layer. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
 }
 
 /**
@@ -348,7 +348,7 @@ export interface ConsensusService {
  * @since 0.1.0
  * @category tags
  */
-export class Consensus extends Context.Tag("synod/Consensus")<Consensus, ConsensusService>() {}
+export class Consensus extends Context.Service<Consensus, ConsensusService>()("synod/Consensus") {}
 
 /**
  * The class that `Tag` returns: a `Context.Tag` with its layer.
@@ -356,7 +356,9 @@ export class Consensus extends Context.Tag("synod/Consensus")<Consensus, Consens
  * @since 0.1.0
  * @category models
  */
-export interface TagClass<Self, Name extends string, S, C, R> extends Context.TagClass<Self, Name, Replica<S, C, R>> {
+export interface TagClass<Self, Name extends string, S, C, R>
+  extends Context.ServiceClass<Self, Name, Replica<S, C, R>>
+{
   readonly machine: Machine<S, C, R>
   /** Starts the replica of this node, with any consensus algorithm. */
   readonly layer: Layer.Layer<Self, StartError, Consensus>
@@ -396,11 +398,11 @@ export const Tag =
     name: Name,
     definition: Definition<S, C, R, SI, CI, RI, S0, C0, R0>
   ): TagClass<Self, Name, S, C, R> => {
-    const tag = Context.Tag(name)<Self, Replica<S, C, R>>()
+    const tag = Context.Service<Self, Replica<S, C, R>>()(name)
     const named = machine(name, definition)
     const layer = onEach(
       Consensus,
-      Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => consensus.replicate(named)))
+      Layer.effect(tag, Effect.flatMap(Consensus, (consensus) => consensus.replicate(named)))
     )
     return Object.assign(tag, { machine: named, layer })
   }

@@ -46,7 +46,7 @@ export type {
  * @since 0.2.0
  * @category tags
  */
-export class SharedLog extends Context.Tag("synod/SharedLog")<SharedLog, SharedLogService>() {}
+export class SharedLog extends Context.Service<SharedLog, SharedLogService>()("synod/SharedLog") {}
 
 /**
  * Keeps logs in memory, for tests and demonstrations. Layers that are given the same engine share its logs, as one

@@ -25,15 +25,16 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
-import { provideMerge } from "../../edition/Layers.js"
+import { clampedMillis } from "../../fibers/clamping.js"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
+import * as OldEffect from "../../old/Effect.js"
 import * as Heartbeat from "../../protocols/failure-detector/Heartbeat.js"
 import * as Patience from "../../protocols/failure-detector/Patience.js"
 import * as Swim from "../../protocols/failure-detector/Swim.js"
@@ -52,7 +53,9 @@ export type { FailureDetectorService, Options, TimeoutOptions, View } from "./in
  * @since 0.1.0
  * @category tags
  */
-export class FailureDetector extends Context.Tag("synod/FailureDetector")<FailureDetector, FailureDetectorService>() {}
+export class FailureDetector
+  extends Context.Service<FailureDetector, FailureDetectorService>()("synod/FailureDetector")
+{}
 
 /**
  * An eventually perfect failure detector: it makes no more mistakes when the network has become stable.
@@ -61,11 +64,11 @@ export class FailureDetector extends Context.Tag("synod/FailureDetector")<Failur
  * @category tags
  */
 export class EventuallyPerfect
-  extends Context.Tag("synod/FailureDetector/EventuallyPerfect")<EventuallyPerfect, FailureDetectorService>()
+  extends Context.Service<EventuallyPerfect, FailureDetectorService>()("synod/FailureDetector/EventuallyPerfect")
 {}
 
-type AdaptiveOptions = TimeoutOptions & { readonly most?: Duration.DurationInput | undefined }
-type PhiOptions = Options & { readonly phi?: number | undefined; readonly pause?: Duration.DurationInput | undefined }
+type AdaptiveOptions = TimeoutOptions & { readonly most?: Duration.Input | undefined }
+type PhiOptions = Options & { readonly phi?: number | undefined; readonly pause?: Duration.Input | undefined }
 
 /** On a `ClusterNode`, a detector watches the members of the cluster as they come and go. */
 const onCluster = <O extends Options, A>(
@@ -98,7 +101,7 @@ const onCluster = <O extends Options, A>(
 export const layerTimeout: NodeLayer<TimeoutOptions, FailureDetector, StartError, Network> = onCluster(
   (options: TimeoutOptions) => {
     const { place, ...heartbeat } = decide(options)
-    return Layer.scoped(FailureDetector, detect("timeout", place, Heartbeat.timeout(heartbeat), heartbeatCodecs))
+    return Layer.effect(FailureDetector, detect("timeout", place, Heartbeat.timeout(heartbeat), heartbeatCodecs))
   }
 )
 
@@ -117,7 +120,7 @@ export const layerTimeout: NodeLayer<TimeoutOptions, FailureDetector, StartError
  * @category layers
  */
 export const layerTimeoutConfig = (
-  options: Config.Config.Wrap<Parameters<typeof layerTimeout>[0]>
+  options: Config.Wrap<Parameters<typeof layerTimeout>[0]>
 ): Layer.Layer<FailureDetector, ConfigError | StartError, Network> => configured(options, layerTimeout)
 
 /**
@@ -138,10 +141,10 @@ export const layerTimeoutConfig = (
 export const layerAdaptive: NodeLayer<AdaptiveOptions, FailureDetector | EventuallyPerfect, StartError, Network> =
   onCluster((options: AdaptiveOptions) => {
     const { place, ...heartbeat } = decide(options)
-    const most = options.most === undefined ? 60 * heartbeat.interval : Duration.toMillis(options.most)
+    const most = options.most === undefined ? 60 * heartbeat.interval : clampedMillis(options.most)
     const detector = Heartbeat.adaptive({ ...heartbeat, most })
-    const own = Layer.scoped(FailureDetector, detect("adaptive", place, detector, heartbeatCodecs))
-    return provideMerge(Layer.effect(EventuallyPerfect, FailureDetector), own)
+    const own = Layer.effect(FailureDetector, detect("adaptive", place, detector, heartbeatCodecs))
+    return Layer.provideMerge(Layer.effect(EventuallyPerfect, FailureDetector), own)
   })
 
 /**
@@ -159,7 +162,7 @@ export const layerAdaptive: NodeLayer<AdaptiveOptions, FailureDetector | Eventua
  * @category layers
  */
 export const layerAdaptiveConfig = (
-  options: Config.Config.Wrap<Parameters<typeof layerAdaptive>[0]>
+  options: Config.Wrap<Parameters<typeof layerAdaptive>[0]>
 ): Layer.Layer<FailureDetector | EventuallyPerfect, ConfigError | StartError, Network> =>
   configured(options, layerAdaptive)
 
@@ -184,9 +187,9 @@ export const layerPhiAccrual: NodeLayer<PhiOptions, FailureDetector, StartError,
       ...heartbeat,
       ...Patience.usual(heartbeat.interval),
       ...(options.phi === undefined ? {} : { phi: options.phi }),
-      ...(options.pause === undefined ? {} : { pause: Math.ceil(Duration.toMillis(options.pause)) })
+      ...(options.pause === undefined ? {} : { pause: Math.ceil(clampedMillis(options.pause)) })
     })
-    return Layer.scoped(FailureDetector, detect("phi-accrual", place, detector, heartbeatCodecs))
+    return Layer.effect(FailureDetector, detect("phi-accrual", place, detector, heartbeatCodecs))
   }
 )
 
@@ -205,7 +208,7 @@ export const layerPhiAccrual: NodeLayer<PhiOptions, FailureDetector, StartError,
  * @category layers
  */
 export const layerPhiAccrualConfig = (
-  options: Config.Config.Wrap<Parameters<typeof layerPhiAccrual>[0]>
+  options: Config.Wrap<Parameters<typeof layerPhiAccrual>[0]>
 ): Layer.Layer<FailureDetector, ConfigError | StartError, Network> => configured(options, layerPhiAccrual)
 
 /**
@@ -225,7 +228,7 @@ export const layerPhiAccrualConfig = (
  */
 export const layerSwim: NodeLayer<Options, FailureDetector, StartError, Network> = onCluster((options: Options) => {
   const { interval, place } = decide(options)
-  return Layer.scoped(FailureDetector, detect("swim", place, Swim.swim({ interval }), swimCodecs))
+  return Layer.effect(FailureDetector, detect("swim", place, Swim.swim({ interval }), swimCodecs))
 })
 
 /**
@@ -243,7 +246,7 @@ export const layerSwim: NodeLayer<Options, FailureDetector, StartError, Network>
  * @category layers
  */
 export const layerSwimConfig = (
-  options: Config.Config.Wrap<Parameters<typeof layerSwim>[0]>
+  options: Config.Wrap<Parameters<typeof layerSwim>[0]>
 ): Layer.Layer<FailureDetector, ConfigError | StartError, Network> => configured(options, layerSwim)
 
 /**
@@ -323,7 +326,7 @@ export const changes = Stream.unwrap(Effect.map(FailureDetector, (detector) => d
  * @since 0.2.0
  * @category operations
  */
-export const opinion = Effect.serviceFunctionEffect(FailureDetector, (detector) => detector.opinion)
+export const opinion = OldEffect.serviceFunctionEffect(FailureDetector, (detector) => detector.opinion)
 
 /**
  * Watches another node. The detector of that node must also watch this one.
@@ -338,7 +341,7 @@ export const opinion = Effect.serviceFunctionEffect(FailureDetector, (detector) 
  * @since 0.2.0
  * @category operations
  */
-export const watch = Effect.serviceFunctionEffect(FailureDetector, (detector) => detector.watch)
+export const watch = OldEffect.serviceFunctionEffect(FailureDetector, (detector) => detector.watch)
 
 /**
  * Stops watching a node that has left permanently.
@@ -353,4 +356,4 @@ export const watch = Effect.serviceFunctionEffect(FailureDetector, (detector) =>
  * @since 0.2.0
  * @category operations
  */
-export const forget = Effect.serviceFunctionEffect(FailureDetector, (detector) => detector.forget)
+export const forget = OldEffect.serviceFunctionEffect(FailureDetector, (detector) => detector.forget)

@@ -20,7 +20,8 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
-import { onEach } from "../../edition/Instances.js"
+import { onEach } from "../../fibers/Instances.js"
+import * as OldStream from "../../old/Stream.js"
 import { leaderOf } from "../../protocols/failure-detector/Omega.js"
 import { TermHold, type Terms, termsByReplica } from "../consensus/internal/replica/client/Terms.js"
 import { type Replica, type Status, Unavailable } from "../consensus/ReplicatedStateMachine.js"
@@ -92,7 +93,7 @@ export interface LeaderElectionService {
  * @since 0.1.0
  * @category tags
  */
-export class LeaderElection extends Context.Tag("synod/LeaderElection")<LeaderElection, LeaderElectionService>() {}
+export class LeaderElection extends Context.Service<LeaderElection, LeaderElectionService>()("synod/LeaderElection") {}
 
 /**
  * Elects the smallest node id that an eventually perfect failure detector trusts. The leader is only a hint: see above.
@@ -210,7 +211,7 @@ const make = (
     whileLeading: (effect) =>
       changes.pipe(
         Stream.mapError(() => new ElectionEnded({ node })),
-        Stream.flatMap(({ isSelf, term }) => {
+        OldStream.flatMap(({ isSelf, term }) => {
           if (!isSelf) return Stream.empty
           const body = effect(term)
           return Stream.fromEffect(terms === undefined || term === undefined ? body : fenced(body, terms, term, leader))

@@ -29,14 +29,15 @@
  *
  * @since 0.2.0
  */
-import { MessageStorage } from "@effect/cluster/MessageStorage"
-import { RunnerStorage } from "@effect/cluster/RunnerStorage"
-import type { ShardingConfig } from "@effect/cluster/ShardingConfig"
-import * as Snowflake from "@effect/cluster/Snowflake"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import { RunnerStorage } from "effect/cluster/RunnerStorage"
+import type { ShardingConfig } from "effect/cluster/ShardingConfig"
+import * as Snowflake from "effect/cluster/Snowflake"
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Duration from "effect/Duration"
 import * as Layer from "effect/Layer"
+import { clampedMillis } from "../../fibers/clamping.js"
 import { configured } from "../../network/internal/config.js"
 import type { Consensus, StartError } from "../consensus/ReplicatedStateMachine.js"
 import * as Messages from "./internal/messageStorage.js"
@@ -64,7 +65,7 @@ export interface Options {
    * repeated request or workflow runs again. By default all keys stay, and new ones are refused when they fill an
    * eighth of `maxStateBytes`.
    */
-  readonly keyLifetime?: Duration.DurationInput | undefined
+  readonly keyLifetime?: Duration.Input | undefined
 }
 
 /**
@@ -86,7 +87,7 @@ export interface Options {
 export const layerRunners = (
   { prefix = "cluster" }: Options = {}
 ): Layer.Layer<RunnerStorage, StartError, Consensus | ShardingConfig> =>
-  Layer.scoped(RunnerStorage, Runners.make(`${prefix}-runners`))
+  Layer.effect(RunnerStorage, Runners.make(`${prefix}-runners`))
 
 /**
  * `layerRunners` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -105,7 +106,7 @@ export const layerRunners = (
  * @category layers
  */
 export const layerRunnersConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<RunnerStorage, ConfigError | StartError, Consensus | ShardingConfig> => configured(options, layerRunners)
 
 /**
@@ -128,8 +129,8 @@ export const layerMessages = (
   { keyLifetime = Duration.infinity, maxBytes = 67_108_864, prefix = "cluster" }: Options = {}
 ): Layer.Layer<MessageStorage, StartError, Consensus> => {
   if (!(maxBytes > 0)) throw new RangeError(`ClusterStorage: maxBytes must be a positive number, got ${maxBytes}`)
-  const keyMinutes = Math.ceil(Duration.toMillis(keyLifetime) / 60_000)
-  return Layer.scoped(MessageStorage, Messages.make(`${prefix}-messages`, maxBytes, keyMinutes)).pipe(
+  const keyMinutes = Math.ceil(clampedMillis(keyLifetime) / 60_000)
+  return Layer.effect(MessageStorage, Messages.make(`${prefix}-messages`, maxBytes, keyMinutes)).pipe(
     Layer.provide(Snowflake.layerGenerator)
   )
 }
@@ -151,7 +152,7 @@ export const layerMessages = (
  * @category layers
  */
 export const layerMessagesConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<MessageStorage, ConfigError | StartError, Consensus> => configured(options, layerMessages)
 
 /**
@@ -195,6 +196,6 @@ export const layer = (
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<MessageStorage | RunnerStorage, ConfigError | StartError, Consensus | ShardingConfig> =>
   configured(options, layer)

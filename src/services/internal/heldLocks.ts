@@ -5,8 +5,7 @@ import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { type AnyFiber, setFiberRef, withFiber } from "../../actor/internal/fiber.js"
 import type { Fence } from "../../core/internal/fence.js"
-import * as Fibers from "../../edition/Fibers.js"
-import * as Requests from "../../edition/Requests.js"
+import * as Requests from "../../fibers/Requests.js"
 
 /** What a command tells its machine about a lock under which it was sent. */
 export interface Holder {
@@ -69,23 +68,23 @@ const locksIn = (chain: Chain | undefined): Array<HeldLock> => {
   return locks
 }
 
-const scopeOf = (fiber: AnyFiber) => Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), Scope.Scope))
+const scopeOf = (fiber: AnyFiber) => Option.getOrUndefined(Context.getOption(fiber.context, Scope.Scope))
 
 /** Notes a lock that is held until the Scope of this fiber closes. Returns a function that forgets it. */
 export const noteAcquired = (fiber: AnyFiber, lock: HeldLock, node: object | undefined): () => void => {
-  setFiberRef(fiber, acquired, { lock, around: Fibers.refOf(fiber, acquired) })
+  setFiberRef(fiber, acquired, { lock, around: fiber.getRef(acquired) })
   const acquisition = { lock, fiber }
   const owners = [fiber, scopeOf(fiber), node].filter((owner) => owner !== undefined)
   for (const owner of owners) byOwner.set(owner, (byOwner.get(owner) ?? new Set()).add(acquisition))
   return () => {
     for (const owner of owners) byOwner.get(owner)?.delete(acquisition)
-    if (Fibers.poll(fiber) === null) setFiberRef(fiber, acquired, without(Fibers.refOf(fiber, acquired), lock))
+    if (fiber.pollUnsafe() === undefined) setFiberRef(fiber, acquired, without(fiber.getRef(acquired), lock))
   }
 }
 
 /** Runs an effect, and the fibers that it forks, as the holder of a lock. */
 export const holding = <A, E, R>(lock: HeldLock, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  withFiber((fiber) => Effect.locally(effect, acquired, { lock, around: Fibers.refOf(fiber, acquired) }))
+  withFiber((fiber) => Effect.provideService(effect, acquired, { lock, around: fiber.getRef(acquired) }))
 
 /** Scopes release their latest lock first, so this seldom copies anything. */
 const without = (chain: Chain | undefined, lock: HeldLock): Chain | undefined => {
@@ -96,15 +95,15 @@ const without = (chain: Chain | undefined, lock: HeldLock): Chain | undefined =>
 
 /** True if forks do not inherit the lock. A FiberRef does not leave a layer, a span or the fiber of a timeout. */
 const isUntraceable = ({ fiber, lock }: Acquisition): boolean =>
-  Fibers.poll(fiber) !== null || !locksIn(Fibers.refOf(fiber, acquired)).includes(lock)
+  fiber.pollUnsafe() !== undefined || !locksIn(fiber.getRef(acquired)).includes(lock)
 
 /**
  * Returns the locks of a fiber. It keeps a lock that it has inherited and that was lost, until it has a new one of that name. An
  * untraceable lock counts for all fibers in its Scope, and with `node` for all fibers of that node.
  */
 export const heldBy = (fiber: AnyFiber, node?: object): ReadonlyArray<HeldLock> => {
-  const found = [...locksIn(Fibers.refOf(fiber, bodies)), ...locksIn(Fibers.refOf(fiber, acquired))]
-  const left = Fibers.refOf(fiber, ignored)
+  const found = [...locksIn(fiber.getRef(bodies)), ...locksIn(fiber.getRef(acquired))]
+  const left = fiber.getRef(ignored)
   for (const owner of [fiber, scopeOf(fiber), left === undefined ? node : undefined]) {
     for (const one of (owner && byOwner.get(owner)) ?? []) if (isUntraceable(one)) found.push(one.lock)
   }
@@ -118,4 +117,4 @@ export const heldBy = (fiber: AnyFiber, node?: object): ReadonlyArray<HeldLock> 
 
 /** Runs an effect as if the present locks were not held. */
 export const unfenced = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  withFiber((fiber) => Effect.locally(effect, ignored, [...Fibers.refOf(fiber, ignored) ?? [], ...heldBy(fiber)]))
+  withFiber((fiber) => Effect.provideService(effect, ignored, [...fiber.getRef(ignored) ?? [], ...heldBy(fiber)]))

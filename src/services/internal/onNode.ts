@@ -3,6 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
+import { buildFresh } from "../../fibers/Instances.js"
 import {
   ClusterNode,
   type ClusterNodeService,
@@ -64,14 +65,14 @@ export const onNode = <Options extends Pick<Placement, "node" | "nodes">, A, E, 
     const needs = needsOf(options)
     // in both cases the options are complete: the caller or the node has supplied the placement
     const complete = (placement?: Placement) => explicit({ ...options, ...placement } as unknown as Options)
-    return isPlaced(needs.name, options) ? complete() : Layer.scopedContext(
+    return isPlaced(needs.name, options) ? complete() : Layer.effectContext(
       Effect.flatMap(
         ClusterNode,
         (node) =>
           Effect.tap(
             node.host(
               needs,
-              (placement) => Layer.build(complete({ ...defaultsOf(options, node.lostAfter), ...placement }))
+              (placement) => buildFresh(complete({ ...defaultsOf(options, node.lostAfter), ...placement }))
             ),
             (services) => onStart(services, node)
           )
@@ -83,7 +84,7 @@ export const onNode = <Options extends Pick<Placement, "node" | "nodes">, A, E, 
 
 /** A service that can compute all its data again. */
 interface Rebuildable<Options, I, S, E, R> {
-  readonly tag: Context.Tag<I, S>
+  readonly tag: Context.Key<I, S>
   readonly nameOf: (options: Unplaced<Options>) => string
   readonly explicit: (options: Options) => Layer.Layer<I, E, R>
   /** Returns the options that follow from the node's `lostAfter`. */
@@ -98,12 +99,12 @@ export const rebuiltOnNode = <Options extends Pick<Placement, "node" | "nodes">,
 ): NodeLayer<Options, I, E, R> => {
   const layer = (options = {} as Unplaced<Options>) => {
     const complete = (rest?: object) => explicit({ ...options, ...rest } as unknown as Options) // as in `onNode`
-    return isPlaced(nameOf(options), options) ? complete() : Layer.scoped(
+    return isPlaced(nameOf(options), options) ? complete() : Layer.effect(
       tag,
       Effect.flatMap(ClusterNode, ({ hostRebuilding, lostAfter }) => {
         const start = (placement: Placement) =>
           Effect.map(
-            Layer.build(Layer.fresh(complete({ ...defaultsOf(options, lostAfter), ...placement }))),
+            buildFresh(Layer.fresh(complete({ ...defaultsOf(options, lostAfter), ...placement }))),
             (services) => Context.get(services, tag)
           )
         return Effect.map(hostRebuilding(nameOf(options), start), (use) => facade(use, options))

@@ -125,4 +125,4 @@ export interface ClusterNodeService {
  * @since 0.5.0
  * @category tags
  */
-export class ClusterNode extends Context.Tag("synod/ClusterNode")<ClusterNode, ClusterNodeService>() {}
+export class ClusterNode extends Context.Service<ClusterNode, ClusterNodeService>()("synod/ClusterNode") {}

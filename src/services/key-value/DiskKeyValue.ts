@@ -28,7 +28,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { onEach } from "../../edition/Instances.js"
+import { onEach } from "../../fibers/Instances.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 import { Consensus } from "../consensus/ReplicatedStateMachine.js"
 import { onDisk } from "./internal/diskMachine.js"
@@ -43,11 +44,11 @@ import { KeyValue, make } from "./KeyValue.js"
  */
 export const layer: Layer.Layer<KeyValue, StartError, Consensus> = onEach(
   Consensus,
-  Layer.scoped(
+  Layer.effect(
     KeyValue,
     Effect.gen(function*() {
       const { list, replica } = yield* onDisk(yield* Consensus, KeyValue.machine.name)
-      yield* Effect.forkScoped(expire(replica))
+      yield* Microtask.forkScoped(expire(replica))
       return { ...make(replica), list }
     })
   )

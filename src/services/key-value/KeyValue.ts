@@ -21,7 +21,9 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { onEach } from "../../edition/Instances.js"
+import { onEach } from "../../fibers/Instances.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import * as OldEffect from "../../old/Effect.js"
 import type { Entry } from "../../protocols/key-value/Entries.js"
 import { entryOf } from "../../protocols/key-value/Entries.js"
 import type * as Semantics from "../../protocols/key-value/KeyValue.js"
@@ -155,18 +157,18 @@ export interface KeyValueService {
  * @since 0.1.0
  * @category tags
  */
-export class KeyValue extends Context.Tag("synod/KeyValue")<KeyValue, KeyValueService>() {
+export class KeyValue extends Context.Service<KeyValue, KeyValueService>()("synod/KeyValue") {
   /** The machine of the store. */
   static readonly machine = machine("key-value", definition)
   /** The store over an algorithm. */
   static readonly layer: Layer.Layer<KeyValue, StartError, Consensus> = onEach(
     Consensus,
-    Layer.scoped(
+    Layer.effect(
       KeyValue,
       Effect.gen(function*() {
         const consensus = yield* Consensus
         const replica = yield* consensus.replicate(KeyValue.machine)
-        yield* Effect.forkScoped(expire(replica))
+        yield* Microtask.forkScoped(expire(replica))
         const listing = new KeyListing(replica.read)
         yield* Effect.addFinalizer(() => Effect.sync(() => listing.end()))
         return { ...make(replica), list: listing.list }
@@ -209,7 +211,7 @@ export const layer = KeyValue.layer
  * @since 0.2.0
  * @category operations
  */
-export const get = Effect.serviceFunctionEffect(KeyValue, (store) => store.get)
+export const get = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.get)
 
 /**
  * Writes a key. Returns when the write is committed. Fails with `Unavailable` if nothing was written, and with
@@ -231,7 +233,7 @@ export const get = Effect.serviceFunctionEffect(KeyValue, (store) => store.get)
  * @since 0.2.0
  * @category operations
  */
-export const put = Effect.serviceFunctionEffect(KeyValue, (store) => store.put)
+export const put = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.put)
 
 /**
  * Writes a value if the present one is the expected one. `null` expects an absent key.
@@ -246,7 +248,7 @@ export const put = Effect.serviceFunctionEffect(KeyValue, (store) => store.put)
  * @since 0.2.0
  * @category operations
  */
-export const compareAndSet = Effect.serviceFunctionEffect(KeyValue, (store) => store.compareAndSet)
+export const compareAndSet = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.compareAndSet)
 
 /**
  * Lists all keys with a prefix, or a page of them if you give a `limit`.
@@ -268,7 +270,7 @@ export const compareAndSet = Effect.serviceFunctionEffect(KeyValue, (store) => s
  * @since 0.2.0
  * @category operations
  */
-export const list = Effect.serviceFunctionEffect(KeyValue, (store) => store.list)
+export const list = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.list)
 
 /**
  * Watches a key, or all keys with a prefix.
@@ -314,7 +316,7 @@ export const watch = (options?: WatchOptions): Stream.Stream<Change, Compacted |
  * @since 0.2.0
  * @category operations
  */
-export const entry = Effect.serviceFunctionEffect(KeyValue, (store) => store.entry)
+export const entry = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.entry)
 
 /**
  * Compares several keys, and then reads and writes several keys, as one command.
@@ -337,7 +339,7 @@ export const entry = Effect.serviceFunctionEffect(KeyValue, (store) => store.ent
  * @since 0.2.0
  * @category operations
  */
-const transactHere = Effect.serviceFunctionEffect(KeyValue, (store) => store.transact)
+const transactHere = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.transact)
 
 export { transactHere as transact }
 
@@ -354,7 +356,7 @@ export { transactHere as transact }
  * @since 0.2.0
  * @category operations
  */
-const remove = Effect.serviceFunctionEffect(KeyValue, (store) => store.delete)
+const remove = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.delete)
 
 export { remove as delete }
 
@@ -377,17 +379,17 @@ export { remove as delete }
  * @category constructors
  */
 export const make = (replica: KeyValueService["replica"]): KeyValueService => ({
-  get: (key, options) => replica.read((store) => Option.fromNullable(store.get(key)), briefly(options)),
+  get: (key, options) => replica.read((store) => Option.fromNullishOr(store.get(key)), briefly(options)),
   put: (key, value, options) => Effect.asVoid(replica.propose({ _tag: "Put", key, value }, options)),
   delete: (key, options) => Effect.map(replica.propose({ _tag: "Delete", key }, options), (result) => result.applied),
   compareAndSet: (key, expected, value, options) =>
     Effect.map(
       replica.propose({ _tag: "CompareAndSet", key, from: expected ?? undefined, to: value }, options),
-      (result) => ({ written: result.applied, found: Option.fromNullable(result.previous) })
+      (result) => ({ written: result.applied, found: Option.fromNullishOr(result.previous) })
     ),
-  entry: (key, options) => replica.read((store) => Option.fromNullable(entryOf(store, key)), briefly(options)),
+  entry: (key, options) => replica.read((store) => Option.fromNullishOr(entryOf(store, key)), briefly(options)),
   getBytes: (key, options) =>
-    replica.read((store) => Option.map(Option.fromNullable(entryOf(store, key)), contentOf), briefly(options)),
+    replica.read((store) => Option.map(Option.fromNullishOr(entryOf(store, key)), contentOf), briefly(options)),
   putBytes: (key, content, options) => transact(replica, { success: [operationOf(key, content)] }, options),
   leases: leasesOf(replica),
   transact: (transaction, options) => transact(replica, transaction, options),

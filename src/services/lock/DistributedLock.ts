@@ -28,13 +28,15 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { clampedMillis } from "../../fibers/clamping.js"
 import { configured } from "../../network/internal/config.js"
 import { Network } from "../../network/Network.js"
+import * as OldEffect from "../../old/Effect.js"
 import type { Command, Owner, Result, State } from "../../protocols/lock/index.js"
 import { sole } from "../consensus/internal/replica/soleReplica.js"
 import { Consensus, machine, type Replica, type StartError } from "../consensus/ReplicatedStateMachine.js"
@@ -75,7 +77,7 @@ export interface Options {
    * How long a crashed or partitioned node keeps its locks. It should be longer than an election. Defaults to 2
    * seconds, and on a `ClusterNode` to 0.8 times its `lostAfter`.
    */
-  readonly lease?: Duration.DurationInput | undefined
+  readonly lease?: Duration.Input | undefined
   /** The name of the lock machine and its channels. Defaults to "locks". */
   readonly name?: string | undefined
 }
@@ -98,22 +100,24 @@ export interface Options {
  * @since 0.1.0
  * @category tags
  */
-export class DistributedLock extends Context.Tag("synod/DistributedLock")<DistributedLock, DistributedLockService>() {
+export class DistributedLock
+  extends Context.Service<DistributedLock, DistributedLockService>()("synod/DistributedLock")
+{
   /** The locks of a cluster, with any consensus algorithm. */
   static readonly layer = (options: Options = {}): Layer.Layer<DistributedLock, StartError, Consensus | Network> =>
-    Layer.scoped(
+    Layer.effect(
       DistributedLock,
       Effect.gen(function*() {
         const name = options.name ?? "locks"
         const consensus = yield* Consensus
         const replica: Replica<State, Command, Result> = yield* consensus.replicate(machine(name, definition))
-        const lease = Duration.toMillis(options.lease ?? scaled(2_000, yield* currentLostAfter))
+        const lease = clampedMillis(options.lease ?? scaled(2_000, yield* currentLostAfter))
         return yield* make(yield* replicated(replica, yield* Network, name, lease), consensus)
       })
     )
 
   /** The same locks within this process: nothing is replicated, and no session is ever lost. */
-  static readonly layerMemory: Layer.Layer<DistributedLock> = Layer.scoped(
+  static readonly layerMemory: Layer.Layer<DistributedLock> = Layer.effect(
     DistributedLock,
     Effect.flatMap(Effect.suspend(() => local(sole(machine("locks", definition)))), (client) => make(client))
   )
@@ -153,7 +157,7 @@ export const layer = DistributedLock.layer
  * @category layers
  */
 export const layerConfig = (
-  options: Config.Config.Wrap<Options>
+  options: Config.Wrap<Options>
 ): Layer.Layer<DistributedLock, ConfigError | StartError, Consensus | Network> => configured(options, layer)
 
 /**
@@ -211,7 +215,7 @@ export const withLock =
  * @since 0.2.0
  * @category operations
  */
-export const acquire = Effect.serviceFunctionEffect(DistributedLock, (locks) => locks.acquire)
+export const acquire = OldEffect.serviceFunctionEffect(DistributedLock, (locks) => locks.acquire)
 
 /**
  * Acquires a lock if it is free, until the Scope closes.
@@ -227,7 +231,7 @@ export const acquire = Effect.serviceFunctionEffect(DistributedLock, (locks) => 
  * @since 0.2.0
  * @category operations
  */
-export const tryAcquire = Effect.serviceFunctionEffect(DistributedLock, (locks) => locks.tryAcquire)
+export const tryAcquire = OldEffect.serviceFunctionEffect(DistributedLock, (locks) => locks.tryAcquire)
 
 /**
  * Runs an effect without the protection of the locks that this fiber holds. Its writes take effect even after those are lost, and it

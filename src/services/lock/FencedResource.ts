@@ -21,9 +21,8 @@
  * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Ref from "effect/Ref"
-import * as Sides from "../../edition/Sides.js"
+import * as Result from "effect/Result"
 import { StaleToken } from "./LockError.js"
 
 /**
@@ -65,11 +64,11 @@ export const make = <S>(initial: S): Effect.Effect<FencedResource<S>> =>
     get: Effect.map(Ref.get(ref), ({ state }) => state),
     run: (token) => (next) =>
       Effect.flatMap(
-        Ref.modify(ref, (before): readonly [Either.Either<S, StaleToken>, Fenced<S>] => {
-          if (token < before.highest) return [Either.left(new StaleToken({ token, highest: before.highest })), before]
+        Ref.modify(ref, (before): readonly [Result.Result<S, StaleToken>, Fenced<S>] => {
+          if (token < before.highest) return [Result.fail(new StaleToken({ token, highest: before.highest })), before]
           const state = next(before.state)
-          return [Either.right(state), { state, highest: token }]
+          return [Result.succeed(state), { state, highest: token }]
         }),
-        Sides.toEffect
+        Effect.fromResult
       )
   }))

@@ -18,7 +18,7 @@
  */
 import * as Schema from "effect/Schema"
 
-const { Array, BigInt, Literal, Number, String, Struct } = Schema
+const { Array, Number, String, Struct } = Schema
 
 /**
  * The lock was not granted in time, and the request has left the queue. `waited` is in milliseconds. `position` is the
@@ -65,7 +65,7 @@ export class LockDeadlock extends Schema.TaggedError<LockDeadlock>("synod/LockDe
  */
 export class SessionLost extends Schema.TaggedError<SessionLost>("synod/SessionLost")("SessionLost", {
   name: String,
-  token: BigInt
+  token: Schema.BigIntFromString
 }) {
   override get message(): string {
     return `the session that held ${JSON.stringify(this.name)} with token ${this.token} has ended`
@@ -87,7 +87,7 @@ export class SessionLost extends Schema.TaggedError<SessionLost>("synod/SessionL
  */
 export class LockUnavailable extends Schema.TaggedError<LockUnavailable>("synod/LockUnavailable")("LockUnavailable", {
   name: String,
-  reason: Literal("NoQuorum", "Overloaded", "TooLarge", "Closed"),
+  reason: Schema.Literals(["NoQuorum", "Overloaded", "TooLarge", "Closed"]),
   detail: Schema.optional(String)
 }) {
   override get message(): string {
@@ -127,8 +127,8 @@ export class HoldLimitExceeded
  * @category errors
  */
 export class StaleToken extends Schema.TaggedError<StaleToken>("synod/StaleToken")("StaleToken", {
-  token: BigInt,
-  highest: BigInt
+  token: Schema.BigIntFromString,
+  highest: Schema.BigIntFromString
 }) {
   override get message(): string {
     return `token ${this.token} is older than ${this.highest}`

@@ -24,17 +24,18 @@
  * @since 0.1.0
  */
 import type * as Config from "effect/Config"
-import type { ConfigError } from "effect/ConfigError"
+import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as ActorSystem from "../../actor/ActorSystem.js"
 import * as NodeId from "../../core/NodeId.js"
 import type { Protocol } from "../../core/Protocol.js"
-import * as Callers from "../../edition/Callers.js"
+import { clampedMillis } from "../../fibers/clamping.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
 import * as ProtocolNode from "../../node/ProtocolNode.js"
@@ -108,7 +109,7 @@ export interface Options {
   /** The name of the cluster. Data of another cluster are refused. Defaults to "synod". */
   readonly cluster?: string | undefined
   /** The delay before an unacknowledged message is sent again. Defaults to 100 ms. */
-  readonly resendInterval?: Duration.DurationInput | undefined
+  readonly resendInterval?: Duration.Input | undefined
 }
 
 type Configured = Layer.Layer<MutualExclusion, ConfigError | StartError, Network | Storage>
@@ -139,7 +140,9 @@ const needsOf = ({ name = "lock" }: Pick<Options, "name">) =>
  * @since 0.1.0
  * @category tags
  */
-export class MutualExclusion extends Context.Tag("synod/MutualExclusion")<MutualExclusion, MutualExclusionService>() {
+export class MutualExclusion
+  extends Context.Service<MutualExclusion, MutualExclusionService>()("synod/MutualExclusion")
+{
   /** Lamport's algorithm: 3 (N - 1) messages for each grant. Grants follow the order of the requests at all nodes. */
   static readonly layerLamport: Offered = onNode(
     needsOf,
@@ -203,8 +206,7 @@ export const layerLamport = MutualExclusion.layerLamport
  * @since 0.2.0
  * @category layers
  */
-export const layerLamportConfig = (options: Config.Config.Wrap<Options>): Configured =>
-  configured(options, layerLamport)
+export const layerLamportConfig = (options: Config.Wrap<Options>): Configured => configured(options, layerLamport)
 
 /**
  * The algorithm of Ricart and Agrawala: 2 (N - 1) messages for each grant. Grants follow the order of the requests at
@@ -237,7 +239,7 @@ export const layerRicartAgrawala = MutualExclusion.layerRicartAgrawala
  * @since 0.2.0
  * @category layers
  */
-export const layerRicartAgrawalaConfig = (options: Config.Config.Wrap<Options>): Configured =>
+export const layerRicartAgrawalaConfig = (options: Config.Wrap<Options>): Configured =>
   configured(options, layerRicartAgrawala)
 
 /**
@@ -271,8 +273,7 @@ export const layerMaekawa = MutualExclusion.layerMaekawa
  * @since 0.2.0
  * @category layers
  */
-export const layerMaekawaConfig = (options: Config.Config.Wrap<Options>): Configured =>
-  configured(options, layerMaekawa)
+export const layerMaekawaConfig = (options: Config.Wrap<Options>): Configured => configured(options, layerMaekawa)
 
 /**
  * The algorithm of Suzuki and Kasami: N messages for each grant, and none for the node that held the lock last.
@@ -307,7 +308,7 @@ export const layerSuzukiKasami = MutualExclusion.layerSuzukiKasami
  * @since 0.2.0
  * @category layers
  */
-export const layerSuzukiKasamiConfig = (options: Config.Config.Wrap<Options>): Configured =>
+export const layerSuzukiKasamiConfig = (options: Config.Wrap<Options>): Configured =>
   configured(options, layerSuzukiKasami)
 
 /**
@@ -355,7 +356,7 @@ const layer = <S extends Seat, M>(options: Options, protocol: Protocol<Words<S, 
   const node = NodeId.make(options.node)
   if (!nodes.includes(node)) throw new RangeError(`${protocol.name}: node ${JSON.stringify(node)} is not among nodes`)
   if (new Set(nodes).size < nodes.length) throw new RangeError(`${protocol.name}: a node is listed twice`)
-  const linked = reliable(protocol, { resendInterval: Duration.toMillis(options.resendInterval ?? 100) })
+  const linked = reliable(protocol, { resendInterval: clampedMillis(options.resendInterval ?? 100) })
   const channel = `mutual-exclusion/${options.name ?? "lock"}`
   const host = ProtocolNode.make<Hosted<S, M>>({
     protocol: recoverable(linked, resume),
@@ -375,7 +376,7 @@ const layer = <S extends Seat, M>(options: Options, protocol: Protocol<Words<S, 
     },
     checkpointBytes: 1_048_576 // each record is a whole state, and only the last one counts
   })
-  return Layer.scoped(MutualExclusion, Effect.flatMap(host, (hosted) => serve(node, hosted))).pipe(
+  return Layer.effect(MutualExclusion, Effect.flatMap(host, (hosted) => serve(node, hosted))).pipe(
     Layer.provide(ActorSystem.layerLocal({ node }))
   )
 }
@@ -388,7 +389,7 @@ const serve = <S extends Seat, M>(
     const turnstile = new Turnstile(hosted)
     const stop = Effect.sync(() => turnstile.stop())
     yield* Effect.addFinalizer(() => stop)
-    yield* Effect.forkScoped(Effect.zipRight(hosted.await, stop))
+    yield* Microtask.forkScoped(Effect.andThen(hosted.await, stop))
     const leave = Effect.sync(() => turnstile.leave())
 
     /**
@@ -400,7 +401,7 @@ const serve = <S extends Seat, M>(
     ): Effect.Effect<number, ExclusionStopped> =>
       Effect.suspend(() => {
         const own: { waiter: Waiter | undefined } = { waiter: undefined }
-        const waiting = Callers.callback<number, ExclusionStopped>((resume) => {
+        const waiting = Microtask.callback<number, ExclusionStopped>((resume) => {
           own.waiter = (token) =>
             resume(token === undefined ? Effect.fail(new ExclusionStopped({ node })) : Effect.succeed(token))
           turnstile.wait(own.waiter)

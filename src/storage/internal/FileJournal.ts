@@ -7,9 +7,8 @@
  * write. Saving this extra write takes 8 % off the time of an uncontended lock.
  */
 import * as Metric from "effect/Metric"
-import * as MetricBoundaries from "effect/MetricBoundaries"
 import { Buffer, constants } from "node:buffer"
-import * as Metrics from "../../edition/Metrics.js"
+import * as Metrics from "../../fibers/Metrics.js"
 import {
   type AppendError,
   StorageClosed,
@@ -48,18 +47,20 @@ import type { Frame, Limits, Stats } from "./types.js"
 // How long the disk takes, as Effect metrics. An update takes less than a microsecond, and a commit at least 100.
 
 /** From 0.1 ms to 6.6 s. */
-const seconds = MetricBoundaries.exponential({ start: 0.0001, factor: 2, count: 17 })
+const seconds = Metric.exponentialBoundaries({ start: 0.0001, factor: 2, count: 17 })
 
-const syncs = Metrics.register(Metric.histogram(
-  "synod_journal_sync_seconds",
-  seconds,
-  "From the write of a batch to the journal until the disk has it."
-))
-const checkpoints = Metrics.register(Metric.histogram(
-  "synod_journal_checkpoint_seconds",
-  MetricBoundaries.exponential({ start: 0.001, factor: 4, count: 10 }),
-  "The time of a checkpoint of the journal."
-))
+const syncs = Metrics.register(
+  Metric.histogram("synod_journal_sync_seconds", {
+    boundaries: seconds,
+    description: "From the write of a batch to the journal until the disk has it."
+  })
+)
+const checkpoints = Metrics.register(
+  Metric.histogram("synod_journal_checkpoint_seconds", {
+    boundaries: Metric.exponentialBoundaries({ start: 0.001, factor: 4, count: 10 }),
+    description: "The time of a checkpoint of the journal."
+  })
+)
 const queued = Metric.gauge("synod_journal_queued_bytes", {
   description: "Bytes that waited for the disk when the last batch was written."
 })

@@ -7,7 +7,7 @@
  */
 import { Buffer } from "node:buffer"
 import { type Page, PageLost, type PageName } from "../../core/Pages.js"
-import { nextTurn } from "../../edition/time/EventLoop.js"
+import { nextTurn } from "../../time/EventLoop.js"
 import type { PageStats } from "../Pages.js"
 import { StorageClosed, StorageCorrupt, StorageFailed } from "../StorageError.js"
 import { codeOf, type FileSystem, setAside, syncDirectory } from "./FileSystem.js"

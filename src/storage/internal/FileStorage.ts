@@ -7,7 +7,8 @@ import { Buffer } from "node:buffer"
 import { createHash, randomBytes } from "node:crypto"
 import { isAbsolute, resolve } from "node:path"
 import * as process from "node:process"
-import * as Metrics from "../../edition/Metrics.js"
+import * as Metrics from "../../fibers/Metrics.js"
+import * as Microtask from "../../fibers/Microtask.js"
 import {
   type AppendError,
   type CheckpointError,
@@ -229,11 +230,11 @@ export const makeFile = (options: FileOptions, files: FileSystem): StorageServic
           folder: directory,
           unsafeAppend: (frame, onDurable) => journal.append(frame, onDurable),
           append: (frame) =>
-            Effect.async<void, AppendError>((resume) => {
+            Microtask.callback<void, AppendError>((resume) => {
               journal.append(frame, (error) => resume(error === undefined ? Effect.void : Effect.fail(error)))
             }),
           checkpoint: (bytes, upTo) =>
-            Effect.catchAll(
+            Effect.catch(
               Effect.tryPromise({ try: () => journal.checkpoint(bytes, upTo), catch: (error) => error }),
               (error) => isCheckpointError(error) ? Effect.fail(error) : Effect.die(error)
             ),

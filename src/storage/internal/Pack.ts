@@ -4,7 +4,7 @@
  */
 import { Buffer } from "node:buffer"
 import type { PageName } from "../../core/Pages.js"
-import { nextTurn } from "../../edition/time/EventLoop.js"
+import { nextTurn } from "../../time/EventLoop.js"
 import { StorageCorrupt } from "../StorageError.js"
 import { checksum } from "./Checksum.js"
 import { type FileSystem, syncDirectory, writePromise } from "./FileSystem.js"

@@ -3,7 +3,7 @@
  * is returned, and the caller removes it after everything was checked.
  */
 import type { Buffer } from "node:buffer"
-import { nextTurn } from "../../edition/time/EventLoop.js"
+import { nextTurn } from "../../time/EventLoop.js"
 import { StorageCorrupt } from "../StorageError.js"
 import { checksum } from "./Checksum.js"
 import { codeOf, type FileSystem } from "./FileSystem.js"

@@ -3,8 +3,8 @@
  * simulated disk releases them. A failure is reported to everything that waits.
  */
 import * as Effect from "effect/Effect"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
+import * as Microtask from "../../fibers/Microtask.js"
 import type { Pages } from "../Pages.js"
 import type { AppendError, StorageFailed } from "../StorageError.js"
 import type { Frame, Journal } from "./types.js"
@@ -28,17 +28,17 @@ export const faultyJournal = (
 ): Effect.Effect<Journal, never, Scope.Scope> =>
   Effect.gen(function*() {
     const scope = yield* Effect.scope
-    const runtime = yield* Effect.runtime<never>()
+    const runtime = yield* Effect.context<never>()
     const after = (millis: number, then: () => void): void => {
-      Runtime.runFork(runtime)(Effect.forkIn(Effect.map(sleep(millis), then), scope))
+      Effect.runForkWith(runtime)(Microtask.forkIn(Effect.map(sleep(millis), then), scope))
     }
     const journal = new Faulty(below, disk, after)
     disk.onRelease = journal.tell
     yield* Effect.addFinalizer(() => Effect.sync(journal.close))
     const slowly = <A, E>(operation: string, work: Effect.Effect<A, E>): Effect.Effect<A, E | StorageFailed> =>
       Effect.suspend(() => journal.strike(operation)).pipe(
-        Effect.zipRight(Effect.suspend(() => sleep(disk.delay()))),
-        Effect.zipRight(work)
+        Effect.andThen(Effect.suspend(() => sleep(disk.delay()))),
+        Effect.andThen(work)
       )
     return {
       ...(below.pages !== undefined && {
@@ -52,7 +52,7 @@ export const faultyJournal = (
       id: below.id,
       unsafeAppend: journal.append,
       append: (frame) =>
-        Effect.async((resume) => {
+        Microtask.callback((resume) => {
           journal.append(frame, (error) => resume(error === undefined ? Effect.void : Effect.fail(error)))
         }),
       checkpoint: (bytes, upTo) =>
@@ -146,7 +146,7 @@ class Faulty {
 
   /** Waits until this frame was acknowledged, or until the journal has failed. */
   told(upTo: number): Effect.Effect<void> {
-    return Effect.async((resume) => {
+    return Microtask.callback((resume) => {
       const check = (): void => {
         if (this.failed !== undefined || this.durable >= upTo) resume(Effect.void)
         else this.listeners.push(check)

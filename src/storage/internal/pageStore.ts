@@ -35,7 +35,7 @@ const isPagesError = (error: unknown): error is PagesError =>
   error instanceof StorageFailed || error instanceof StorageClosed
 
 const waiting = <A>(work: () => Promise<A>): Effect.Effect<A, PagesError> =>
-  Effect.catchAll(
+  Effect.catch(
     Effect.tryPromise({ try: work, catch: (error) => error }),
     (error) => isPagesError(error) ? Effect.fail(error) : Effect.die(error)
   )
@@ -67,7 +67,7 @@ export const pagesOf = (store: PageStore): Pages => {
       return { read: own }
     },
     retain: (roots) =>
-      Effect.catchAll(
+      Effect.catch(
         Effect.tryPromise({
           try: () => {
             retained = roots

@@ -1,16 +1,16 @@
-import { Effect, Either, Layer, Option, Schema } from "effect"
+import { Effect, Layer, Option, Result, Schema } from "effect"
 import { buildSync } from "esbuild"
 import { fileURLToPath } from "node:url"
 import { runInNewContext } from "node:vm"
 import * as Synod from "synod"
 import { Actor, DurableActor } from "synod/declare"
-import { edition } from "synod/edition/Schemas"
+import { edition } from "synod/network/codec/tree/Schemas"
 import { expect, it } from "vitest"
 
 const typeOf = (messages, rest?) => DurableActor.make("T", { messages, state: Schema.Int, initial: () => 0, ...rest })
 const codecsOf = (Class) => [...DurableActor.expose(typeOf([Class]), { messages: [Class] }).messages.values()][0]
 const answerOf = (success) => codecsOf(Actor.Request("Q", { success })).success
-const read = (codec, text) => Either.merge(codec.decode(JSON.parse(text)))
+const read = (codec, text) => Result.merge(codec.decode(JSON.parse(text)))
 const run = (behavior, program) =>
   Effect.runPromise(
     Effect.provide(program, Layer.provide(Synod.DurableActors.layer([behavior]), Synod.ActorStore.layerMemory))
@@ -75,7 +75,7 @@ it.runIf(edition === 3)("refuses what JSON would change", () => {
   for (const schema of [BigIntFromSelf, DateFromSelf, Schema.Array(UndefinedOr(Int)), NullishOr(Int)]) {
     expect(() => answerOf(schema)).toThrow(/no JSON form/)
   }
-  expect(() => answerOf(Schema.Array(Schema.Union(Schema.String, Schema.Number))).encode([NaN])).toThrow(/NaN/)
+  expect(() => answerOf(Schema.Array(Schema.Union([Schema.String, Schema.Number]))).encode([NaN])).toThrow(/NaN/)
 })
 
 it("reads each value as it was written", () => {
@@ -92,12 +92,12 @@ it("reads each value as it was written", () => {
     [Schema.Void, undefined],
     [Schema.Array(Schema.NullOr(Schema.Number)), [NaN, null, -Infinity]],
     [Schema.UndefinedOr(Schema.Date), undefined, new Date(5)],
-    [Schema.Option(Schema.BigInt), Option.none(), Option.some(2n ** 70n)],
-    [Schema.ReadonlyMap({ key: Schema.Int, value: Schema.String }), new Map([[1, "\ud800\n"]])],
+    [Schema.Option(Schema.BigIntFromString), Option.none(), Option.some(2n ** 70n)],
+    [Schema.ReadonlyMap(Schema.Int, Schema.String), new Map([[1, "\ud800\n"]])],
     [Schema.Struct({ a: Schema.optional(Schema.Int), b: Schema.UndefinedOr(Schema.Int) }), { b: undefined }],
     [treeOf(), { below: [{ below: [] }] }],
     [Sold, new Sold({ seat: 1 })],
-    [Schema.Union(...errors.map((error) => error.constructor.schema)), ...errors]
+    [Schema.Union([...errors.map((error) => error.constructor.schema)]), ...errors]
   ]
   for (const [schema, ...values] of cases) {
     const codec = answerOf(schema)
@@ -131,7 +131,7 @@ it("refuses an unknown field of a message, and ignores one of an answer", () => 
 
 it("gives no record the prototype that a client names", () => {
   const { message } = codecsOf(
-    Actor.Message("Put", { all: Schema.Record({ key: Schema.String, value: Schema.Unknown }) })
+    Actor.Message("Put", { all: Schema.Record(Schema.String, Schema.Unknown) })
   )
   expect(read(message, `{"all":{"__proto__":{"isAdmin":true}}}`).all?.isAdmin).toBeUndefined()
 })

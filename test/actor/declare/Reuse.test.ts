@@ -1,7 +1,8 @@
 /** The Schemas of a request in Effect's own APIs. This file also compiles, as does its twin for Effect 4. */
-import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup, HttpServer } from "@effect/platform"
-import { Rpc, RpcGroup, RpcTest } from "@effect/rpc"
 import { Effect, Layer, Schema } from "effect"
+import { HttpServer } from "effect/http"
+import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
+import { Rpc, RpcGroup, RpcTest } from "effect/rpc"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
 import { expect, it } from "vitest"
 

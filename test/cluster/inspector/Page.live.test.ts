@@ -84,7 +84,7 @@ describe.skipIf(chromium === undefined)(`the inspector in Chromium${skipped}`, (
     const served = Effect.map(ActorAdmin.serve({ http: "127.0.0.1:0", tokens }), (server) => url = server.url)
     const patience = { timeout: "2 minutes", stepTimeout: "1 hour", transactionTimeout: "1 hour" } as const
     const actors = ActorNode.layer([Note], { data, partitions: 4, ...patience })
-    node = ManagedRuntime.make(Layer.provideMerge(Layer.scopedDiscard(served), actors))
+    node = ManagedRuntime.make(Layer.provideMerge(Layer.effectDiscard(served), actors))
     await node.runPromise(DurableActors.ready)
     browser = await driver.launch({ executablePath: chromium!, args: ["--disable-gpu"] })
     page = await (await browser.newContext()).newPage()

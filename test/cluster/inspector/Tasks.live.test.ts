@@ -30,7 +30,7 @@ it.skipIf(chromium === undefined)(`an operator sees tasks, and retries one by it
     SendMail.on(({ to }) => isDown ? Effect.fail(new Error("the provider is down")) : Effect.sync(() => sent.push(to))),
     Webhook.on(() => Effect.fail(new Error("HTTP 503")))
   ], { data, partitions: 4, timeout: "2 minutes" })
-  const node = ManagedRuntime.make(Layer.provideMerge(Layer.scopedDiscard(served), actors))
+  const node = ManagedRuntime.make(Layer.provideMerge(Layer.effectDiscard(served), actors))
   onTestFinished(() => node.dispose())
   await node.runPromise(DurableActors.ready)
   for (const to of ["ann", "bob", "eve"]) await node.runPromise(Task.add(SendMail, { to }, { key: `welcome/${to}` }))

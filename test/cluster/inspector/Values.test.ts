@@ -1,6 +1,6 @@
 /** What the inspector computes from the answers of a node. */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { quantile, sampleOf } from "synod/cluster/inspector/data/samples"
 import { idText, indented } from "synod/cluster/inspector/data/text"
 

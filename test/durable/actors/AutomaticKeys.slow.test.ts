@@ -15,7 +15,7 @@ for (const [place, start] of Object.entries(starts)) {
     const pay = Effect.suspend(() => (attempts++, call(Bank, "x", "slow paid", { timeout: 1_000 })))
     const Shop = puppet("Shop", { run, pay: () => Effect.orDie(Effect.retry(pay, { times: 5 })) })
     const a = yield* host("a", [Shop, Bank])
-    yield* Effect.zipRight(a.run(call(Shop, "x", start("pay"))), Effect.sleep(5_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", start("pay"))), Effect.sleep(5_000))
     expect(attempts).toBe(2)
     expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["paid"], ["paid"]])
   })
@@ -23,7 +23,7 @@ for (const [place, start] of Object.entries(starts)) {
   story(`a ${place} that repeats an answered call makes a new one`, function*({ host }) {
     const Shop = puppet("Shop", { run, pay: () => Effect.replicateEffect(call(Bank, "x", "note paid"), 2) })
     const a = yield* host("a", [Shop, Bank])
-    yield* Effect.zipRight(a.run(call(Shop, "x", start("pay"))), Effect.sleep(500))
+    yield* Effect.andThen(a.run(call(Shop, "x", start("pay"))), Effect.sleep(500))
     expect(yield* a.run(notes(Bank, "x"))).toEqual(["paid", "paid"])
   })
 
@@ -49,7 +49,7 @@ story("a call that Effect.timeout has interrupted is repeated with the same key"
 
 story("another message after an unknown outcome gets a key of its own", function*({ host }) {
   const first = Effect.ignore(call(Bank, "x", "slow first", { timeout: 1_000 }))
-  const Shop = puppet("Shop", { pay: () => Effect.zipRight(first, call(Bank, "x", "slow second")) })
+  const Shop = puppet("Shop", { pay: () => Effect.andThen(first, call(Bank, "x", "slow second")) })
   const a = yield* host("a", [Shop, Bank])
   expect(yield* a.run(call(Shop, "x", "pay"))).toBe("second")
 })
@@ -74,7 +74,7 @@ describe("a call has its effect once", () => {
     const pay = () => Effect.orDie(call(Bank, "x", "note paid", { key: "k" }))
     const Shop = puppet("Shop", { wake: crashing(5, pay) }, { onWake: () => message("wake") })
     const a = yield* host("a", [Shop, Bank])
-    yield* Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(8_000))
+    yield* Effect.andThen(a.run(notes(Shop, "x")), Effect.sleep(8_000))
     expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["paid"], ["paid"]])
   }, { crashes: true })
 
@@ -88,7 +88,7 @@ describe("a call has its effect once", () => {
   }, { crashes: true })
 
   story("if its keyed message is repeated with a record in another order", function*({ host }) {
-    const tags = Schema.Record({ key: Schema.String, value: Schema.Int })
+    const tags = Schema.Record(Schema.String, Schema.Int)
     class Pay extends Actor.Request("Pay", { payload: { tags }, success: Schema.String }) {}
     const pay = crashing(1, () => deposit)
     const Relay = DurableActor.make("Relay", { messages: [Pay], state: Schema.Int, initial: () => 0 }).on({
@@ -119,21 +119,21 @@ describe("a call has its effect once", () => {
     const jobOptions = { Work: { retry: Schedule.spaced(5_000) } }
     const Shop = puppet("Shop", { run, pay: crashing(3, () => deposit) }, { jobOptions })
     const a = yield* host("a", [Shop, Bank], { keyLifetime: 2_000 })
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep(16_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "run pay")), Effect.sleep(16_000))
     expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["paid"], ["paid"]])
   }, { crashes: true })
 })
 
 story("the key of a job's call lasts for as long as its attempts repeat it", function*({ host }) {
   let attempts = 0
-  const pay = () => Effect.zipRight(call(Bank, "x", "note paid"), ++attempts < 4 ? Effect.fail("down") : Effect.void)
+  const pay = () => Effect.andThen(call(Bank, "x", "note paid"), ++attempts < 4 ? Effect.fail("down") : Effect.void)
   const Shop = puppet(
     "Shop",
     { run, pay },
-    { jobOptions: { Work: { retry: Schedule.union(Schedule.exponential("10 hours"), Schedule.spaced("20 hours")) } } }
+    { jobOptions: { Work: { retry: Schedule.min([Schedule.exponential("10 hours"), Schedule.spaced("20 hours")]) } } }
   )
   const a = yield* host("a", [Shop, Bank], { lostAfter: "2 hours", timeout: "1 hour" })
-  yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("3 days"))
+  yield* Effect.andThen(a.run(call(Shop, "x", "run pay")), Effect.sleep("3 days"))
   expect([attempts, yield* a.run(notes(Bank, "x"))]).toEqual([4, ["paid"]])
 })
 
@@ -141,7 +141,7 @@ describe("the key of a job's call", () => {
   const slow = { lostAfter: "2 hours", timeout: "1 hour" }
   const shopOf = (retry, afterCall) => {
     let attempts = 0
-    const pay = () => Effect.zipRight(call(Bank, "x", "note paid"), afterCall(++attempts))
+    const pay = () => Effect.andThen(call(Bank, "x", "note paid"), afterCall(++attempts))
     return puppet("Shop", { run, pay }, { jobOptions: { Work: { retry } } })
   }
   const failsOnce = (attempt) => attempt === 1 ? Effect.fail("down") : Effect.succeed("done")
@@ -150,16 +150,16 @@ describe("the key of a job's call", () => {
   story("outlasts a delay of days", function*({ host }) {
     const Shop = shopOf(Schedule.spaced("50 hours"), failsOnce)
     const a = yield* host("a", [Shop, Bank], slow)
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("51 hours"))
+    yield* Effect.andThen(a.run(call(Shop, "x", "run pay")), Effect.sleep("51 hours"))
     expect(yield* a.run(notesOf(Shop))).toEqual([["done"], ["paid"]])
   })
 
   story("lasts while the job is a dead letter, and expires after the job", function*({ host, keys }) {
     const Shop = shopOf(Schedule.recurs(0), failsOnce)
     const a = yield* host("a", [Shop, Bank], slow)
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("30 hours"))
+    yield* Effect.andThen(a.run(call(Shop, "x", "run pay")), Effect.sleep("30 hours"))
     const [{ key }] = yield* a.run(deadLetters)
-    yield* Effect.zipRight(a.run(DurableActors.resend(key)), Effect.sleep("30 hours"))
+    yield* Effect.andThen(a.run(DurableActors.resend(key)), Effect.sleep("30 hours"))
     expect(yield* a.run(notesOf(Shop))).toEqual([["done"], ["paid"]])
     expect([yield* keys("keys"), yield* keys("expiry")]).toEqual([[], []])
   })
@@ -170,7 +170,7 @@ describe("the key of a job's call", () => {
       const later = kind === "waits" ? Effect.void : Effect.delay(call(Bank, "x", "note late"), "40 hours")
       const Shop = shopOf(Schedule.recurs(0), () => Effect.all([many, later, Effect.never]))
       const a = yield* host("a", [Shop, Bank], { ...slow, jobTimeout: "9 days" })
-      yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("51 hours"))
+      yield* Effect.andThen(a.run(call(Shop, "x", "run pay")), Effect.sleep("51 hours"))
       const ofCalls = (yield* keys("keys")).filter((key) => !isCountsKey(key))
       expect(ofCalls).toHaveLength(kind === "waits" ? kept : kept + 1)
     })
@@ -182,7 +182,7 @@ describe("the key of a job's call", () => {
     const afterCall = (attempt) => attempt === 1 ? Effect.all([many, later, Effect.fail("down")]) : many
     const Shop = shopOf(Schedule.recurs(1), afterCall)
     const a = yield* host("a", [Shop, Bank], { ...slow, jobTimeout: "9 days" })
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep("55 hours"))
+    yield* Effect.andThen(a.run(call(Shop, "x", "run pay")), Effect.sleep("55 hours"))
     expect(yield* a.run(notes(Bank, "x"))).toHaveLength(272)
     expect(yield* a.run(deadLetters)).toMatchObject([{ cause: expect.stringContaining("has not repeated") }])
   })
@@ -195,19 +195,19 @@ for (const [place, start] of Object.entries(starts)) {
       let [tries, runs] = [0, 0]
       const Audit = puppet("Audit")
       const pay = () =>
-        Effect.zipRight(
+        Effect.andThen(
           Effect.orDie(call(Audit, "x", "note tried")),
           tries++ === 0 ? Effect.fail("busy") : Effect.succeed("paid")
         )
       const Till = puppet("Till", { pay })
       const buy = () =>
-        Effect.zipRight(
+        Effect.andThen(
           Effect.retry(call(Till, "x", "pay"), { times: 2 }),
           runs++ === 0 ? Effect.die("later") : Effect.void
         )
       const Shop = puppet("Shop", { run, buy })
       const a = yield* host("a", [Audit, Till, Shop])
-      yield* Effect.zipRight(Effect.sleep(2_000), a.run(post(Shop, "x", start("buy"))))
+      yield* Effect.andThen(Effect.sleep(2_000), a.run(post(Shop, "x", start("buy"))))
       yield* Effect.sleep(2_000)
       expect([runs, yield* a.run(notes(Till, "x"))]).toEqual([2, ["paid"]])
     },
@@ -227,6 +227,6 @@ story("a call that one run retries in vain does not shift the keys of later call
       )
   })
   const a = yield* host("a", [Till, Shop])
-  yield* Effect.zipRight(a.run(post(Shop, "x", "buy")), Effect.sleep(2_000))
+  yield* Effect.andThen(a.run(post(Shop, "x", "buy")), Effect.sleep(2_000))
   expect(yield* a.run(Effect.all([notes(Till, "x"), notes(Shop, "x")]))).toEqual([["paid B"], ["busy,paid B"]])
 }, { crashes: true })

@@ -41,7 +41,7 @@ describe("the outbox", () => {
       own: (self) => self.send(Source, "other", message("pass"))
     })
     const a = yield* host("a", [Source, Sink], { maxOutboxBytes: 50_000 })
-    yield* Effect.zipRight(a.run(call(Source, "relay", "loop")), Effect.sleep(2_000))
+    yield* Effect.andThen(a.run(call(Source, "relay", "loop")), Effect.sleep(2_000))
     expect(yield* a.run(outcomeOf(call(Source, "good", "own")))).toBe("")
   })
 
@@ -54,7 +54,7 @@ describe("the outbox", () => {
       own: (self) => self.send(Source, "other", message("pass"))
     })
     const a = yield* host("a", [Source], { maxOutboxBytes: 100_000 })
-    yield* Effect.zipRight(a.run(call(Source, "greedy", "flood")), Effect.sleep(200))
+    yield* Effect.andThen(a.run(call(Source, "greedy", "flood")), Effect.sleep(200))
     expect(yield* a.run(outcomeOf(call(Source, "good", "own")))).toBe("")
     yield* Effect.sleep(15_000)
     expect(handled).toBe(20)
@@ -97,7 +97,7 @@ describe("jobs that hang", () => {
     const [Bad, Good] = [puppet("Bad", scripts), puppet("Good", scripts)]
     const a = yield* host("a", [Bad, Good], { maxRunningJobs: 64 })
     const notesAfter = (type, id, script) =>
-      a.run(Effect.zipRight(call(type, id, script), Effect.delay(notes(type, id), 100)))
+      a.run(Effect.andThen(call(type, id, script), Effect.delay(notes(type, id), 100)))
     return { a, Bad, Good, notesAfter, running }
   }
 
@@ -112,7 +112,7 @@ describe("jobs that hang", () => {
 
   story("in one actor leave places to the other actors of their class", function*({ host }) {
     const { Bad, a, notesAfter } = yield* begin(host)
-    yield* Effect.zipRight(a.run(call(Bad, "greedy", "flood 100")), Effect.sleep(100))
+    yield* Effect.andThen(a.run(call(Bad, "greedy", "flood 100")), Effect.sleep(100))
     expect(yield* notesAfter(Bad, "x", "work")).toEqual(["worked"])
   })
 })
@@ -128,7 +128,7 @@ story("the actors of a class of jobs get its places in turns", function*({ host 
     { jobOptions: { Work: { concurrency: 1 } } }
   )
   const a = yield* host("a", [Shop])
-  yield* a.run(Effect.zipRight(call(Shop, "a", "run 6"), call(Shop, "b", "run 2")))
+  yield* a.run(Effect.andThen(call(Shop, "a", "run 6"), call(Shop, "b", "run 2")))
   yield* Effect.sleep(1_000)
   expect(order.join("")).toBe("aababaaa")
 })
@@ -221,7 +221,7 @@ story("the due reminders of one actor keep their order, and let those of its nei
     fire: (_, text) => void fired.push(Number(text))
   })
   const a = yield* host("a", [Shop], { maxRemindersPerSecond: 100 })
-  yield* a.run(Effect.zipRight(call(Shop, "x", "many"), call(Shop, "y", "one")))
+  yield* a.run(Effect.andThen(call(Shop, "x", "many"), call(Shop, "y", "one")))
   expect(yield* Effect.delay(a.run(notes(Shop, "y")), 4_000)).toEqual(["own"])
   yield* Effect.sleep(15_000)
   expect(fired).toEqual(range(1_500))

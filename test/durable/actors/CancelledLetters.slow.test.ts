@@ -32,7 +32,7 @@ const begin = function*({ host, keys }, first, options = atOnce, millis = 3_500)
   )
   const a = yield* host("a", [Seat])
   const perform = (words) => a.run(outcomeOf(call(Seat, "x", words)))
-  yield* Effect.zipRight(perform(first), Effect.sleep(millis))
+  yield* Effect.andThen(perform(first), Effect.sleep(millis))
   return {
     a,
     perform,
@@ -40,7 +40,7 @@ const begin = function*({ host, keys }, first, options = atOnce, millis = 3_500)
     world,
     letters: a.run(deadLetters),
     noteCount: Effect.map(keys("counters"), (all) => all.filter((key) => key.startsWith("~order/")).length),
-    resend: ({ key }, options?) => a.run(Effect.merge(DurableActors.resend(key, options))),
+    resend: ({ key }, options?) => a.run(Effect.catch(DurableActors.resend(key, options), Effect.succeed)),
     state: Effect.delay(a.run(notes(Seat, "x")), 1_000)
   }
 }

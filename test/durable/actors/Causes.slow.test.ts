@@ -53,10 +53,10 @@ story("a declared failure inside a concurrent operator is no crash", function*({
   expect(yield* Effect.flip((yield* host("a", [Shop])).run(call(Shop, "x", "both")))).toBe("no")
 })
 
-it.scoped("a declared failure inside a concurrent operator is no crash of an ordinary actor", () =>
+it.effect("a declared failure inside a concurrent operator is no crash of an ordinary actor", () =>
   Effect.gen(function*() {
     class Both extends Actor.Request("Both", { success: Schema.Void, failure: Schema.String }) {}
-    const both = Effect.all([Effect.never, Effect.zipRight(Effect.yieldNow(), Effect.fail("no"))], { concurrency: 2 })
+    const both = Effect.all([Effect.never, Effect.andThen(Effect.yieldNow, Effect.fail("no"))], { concurrency: 2 })
     const ref = yield* ActorSystem.spawn(
       Actor.make("shop", { messages: [Both], initial: () => 0 }).on({ Both: () => both })
     )

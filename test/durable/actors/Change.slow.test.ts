@@ -1,4 +1,4 @@
-import { Chunk, Effect, Layer, Schema, Stream } from "effect"
+import { Effect, Layer, Schema, Stream } from "effect"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
 import { Nodes } from "synod/testing"
 import { expect } from "vitest"
@@ -39,7 +39,7 @@ const begin = (types, options?, store?) =>
     yield* cluster.start("store", database(store))
     return [yield* cluster.start("a", host("a", types, options)), cluster]
   })
-const upgrade = (node, type) => Effect.zipRight(node.stop, node.restart({ layer: host("a", [type]) }))
+const upgrade = (node, type) => Effect.andThen(node.stop, node.restart({ layer: host("a", [type]) }))
 
 it.sim(
   "a migration converts states, waiting reminders and the messages of earlier callers",
@@ -47,7 +47,7 @@ it.sim(
   Effect.gen(function*() {
     const [a, cluster] = yield* begin([first])
     const caller = yield* cluster.start("c", Layer.provide(DurableActors.layerCaller([First]), remote("c")))
-    yield* caller.run(Effect.zipRight(tell(First, "x", new Euros({ euros: 3 })), tell(First, "x", new Later())))
+    yield* caller.run(Effect.andThen(tell(First, "x", new Euros({ euros: 3 })), tell(First, "x", new Later())))
     const second = inCents({}, { version: 2, migration })
     const upgraded = yield* upgrade(a, second)
     yield* caller.run(tell(First, "x", new Euros({ euros: 2 })))
@@ -107,7 +107,7 @@ it.sim(
     expect(yield* Effect.flip(fill("y", 30_000))).toMatchObject({ reason: "Full" })
     yield* fill("x", 0)
     yield* fill("y", 30_000)
-    expect(Chunk.toArray(yield* a.run(Stream.runCollect(DurableActors.ids(Box))))).toEqual(["y"])
+    expect(yield* a.run(Stream.runCollect(DurableActors.ids(Box)))).toEqual(["y"])
   })
 )
 

@@ -23,7 +23,7 @@ const runJob = ({ host }, attempt, killAfter?: number) =>
     return { attempts, causes, paid: yield* a.run(notes(Bank, "x")) }
   })
 
-const failingOnce = (calls) => (n) => Effect.zipRight(calls(n), n === 1 ? down : Effect.void)
+const failingOnce = (calls) => (n) => Effect.andThen(calls(n), n === 1 ? down : Effect.void)
 const refused = (paid) => ({ attempts: 2, causes: [expect.stringMatching(/has not repeated.*`key`/)], paid })
 
 describe("a message that changes with each attempt takes effect once, and its job is given up", () => {
@@ -51,7 +51,7 @@ describe("a message that changes with each attempt takes effect once, and its jo
   })
 
   story("after a crash of the host", function*(stage) {
-    const pay = (n) => Effect.zipRight(call(Bank, "x", `note ${n}`), Effect.never)
+    const pay = (n) => Effect.andThen(call(Bank, "x", `note ${n}`), Effect.never)
     expect(yield* runJob(stage, pay, 500)).toEqual(refused(["1"]))
   })
 })
@@ -67,7 +67,7 @@ describe("a call that would create another actor in each attempt", () => {
       let attempts = 0
       const Open = Task.make("Open", { payload: {} })
       const a = yield* host("a", [Bank, Open.on(() => attempt(++attempts))])
-      yield* a.run(Effect.zipRight(before, Task.add(Open, {})))
+      yield* a.run(Effect.andThen(before, Task.add(Open, {})))
       if (killAfter > 0) yield* Effect.all([Effect.sleep(killAfter), a.kill, a.restart()])
       yield* Effect.sleep(120_000)
       return [(yield* a.run(deadLetters)).map(({ cause }) => cause), yield* a.run(banks)]
@@ -83,12 +83,12 @@ describe("a call that would create another actor in each attempt", () => {
   })
 
   story("is refused after a crash of the host", function*(stage) {
-    const attempt = (n) => Effect.zipRight(open(n), Effect.never)
+    const attempt = (n) => Effect.andThen(open(n), Effect.never)
     expect(yield* runTask(stage, attempt, { killAfter: 500 })).toEqual([refusal, ["1"]])
   })
 
   story("is refused if the first attempt has changed nothing", function*(stage) {
-    const attempt = (n) => Effect.zipRight(n === 1 ? call(Bank, "0", "pass") : open(n - 1), down)
+    const attempt = (n) => Effect.andThen(n === 1 ? call(Bank, "0", "pass") : open(n - 1), down)
     expect(yield* runTask(stage, attempt)).toEqual([refusal, ["1"]])
   })
 
@@ -110,7 +110,7 @@ describe("a call that would create another actor in each attempt", () => {
     const a = yield* host("a", [Bank, Open.on(() => failingOnce(open)(++attempts))])
     yield* Effect.all([a.run(Task.add(Open, {})), Effect.sleep(60_000), a.kill, a.restart()])
     const [{ key }] = yield* a.run(deadLetters)
-    yield* Effect.zipRight(a.run(DurableActors.resend(key)), Effect.sleep(60_000))
+    yield* Effect.andThen(a.run(DurableActors.resend(key)), Effect.sleep(60_000))
     expect([attempts, yield* a.run(banks)]).toEqual([3, ["1"]])
   })
 
@@ -168,7 +168,7 @@ describe("an attempt goes on without a refusal", () => {
     const add = (to) => Task.add(Mail, { to }, { key: `${to}`, serialKey: "all" })
     const Shop = puppet("Shop", { run: (self) => self.run(work("add")), add: () => failingOnce(add)(++attempts) })
     const a = yield* host("a", [Shop, Mail.on(({ to }) => Effect.sync(() => sent.push(to)))])
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run")), Effect.sleep(5_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "run")), Effect.sleep(5_000))
     expect(sent).toEqual([1, 2])
   })
 })
@@ -179,8 +179,7 @@ describe("a call that a later one may have undone", () => {
 
   story("does not get its stored answer after a failure", function*(stage) {
     let charges = 0
-    const book = (n) =>
-      Effect.zipRight(reserve, n === 1 ? Effect.zipRight(release, down) : Effect.sync(() => charges++))
+    const book = (n) => Effect.andThen(reserve, n === 1 ? Effect.andThen(release, down) : Effect.sync(() => charges++))
     expect(yield* runJob(stage, book)).toMatchObject({
       attempts: 2,
       causes: [expect.stringContaining("stored answer")]
@@ -195,9 +194,9 @@ describe("a call that a later one may have undone", () => {
 
   story("does not let an attempt succeed that leaves the later one out", function*(stage) {
     const pay = (n) =>
-      Effect.zipRight(
+      Effect.andThen(
         post(Bank, "x", "note debit"),
-        n === 1 ? Effect.zipRight(post(Bank, "x", "note refund"), down) : Effect.void
+        n === 1 ? Effect.andThen(post(Bank, "x", "note refund"), down) : Effect.void
       )
     expect(yield* runJob(stage, pay)).toMatchObject({
       attempts: 2,
@@ -209,7 +208,7 @@ describe("a call that a later one may have undone", () => {
 
   story("does not let an attempt succeed that leaves a later transaction out", function*(stage) {
     const pay = (n) =>
-      Effect.zipRight(transfer("debit"), n === 1 ? Effect.zipRight(transfer("refund"), down) : Effect.void)
+      Effect.andThen(transfer("debit"), n === 1 ? Effect.andThen(transfer("refund"), down) : Effect.void)
     expect(yield* runJob(stage, pay)).toMatchObject({
       attempts: 2,
       causes: [expect.stringContaining("without those that followed")]
@@ -218,7 +217,7 @@ describe("a call that a later one may have undone", () => {
 
   story("is not a transaction that an attempt skips or repeats in another order", function*(stage) {
     const pay = (n) => Effect.forEach([["A", "B"], ["B", "A"], ["B"]][n - 1], transfer)
-    const attempt = (n) => Effect.zipRight(pay(n), n < 3 ? down : Effect.void)
+    const attempt = (n) => Effect.andThen(pay(n), n < 3 ? down : Effect.void)
     expect(yield* runJob(stage, attempt)).toEqual({ attempts: 3, causes: [], paid: ["A", "B"] })
   })
 
@@ -236,7 +235,7 @@ describe("a call that a later one may have undone", () => {
     let attempts = 0
     const Shop = puppet("Shop", { run: (self) => self.run(work("pay")), pay: () => failingOnce(calls)(++attempts) })
     const a = yield* host("a", [Shop, Account])
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run")), Effect.sleep(5_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "run")), Effect.sleep(5_000))
     expect([attempts, yield* a.run(deadLetters)]).toEqual([2, []])
   })
 })

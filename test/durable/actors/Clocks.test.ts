@@ -20,7 +20,7 @@ it("the key of a time sorts like it, and gives it back", () => {
 })
 
 it.each(["0 0 */2 * 1", "0 0 13 * 5", "0 0 1-7 * */3", "30 8 * * 1"])("a stored Cron %s keeps its times", (text) => {
-  const cron = Cron.unsafeParse(text, "UTC")
+  const cron = Cron.parseUnsafe(text, "UTC")
   const row = { type: "", id: "", name: "", repeat: scheduleOf({ cron }, 0)[1], message: undefined }
   const { repeat } = reminderRow.decode(reminderRow.encode(row))
   for (let time = 0, left = 10; left > 0; left--) {
@@ -38,7 +38,7 @@ it.sim(
     const node = yield* (yield* Nodes.make()).start("a", alone([Worker], { keyLifetime: 2_000 }))
     const perform = (what, options?) => node.run(ask(Worker, "x", new Do({ what }), options))
     yield* node.skew({ offsetMillis: -59_500 })
-    yield* Effect.zipRight(perform("remind once", { key: "k" }), perform("cron cron"))
+    yield* Effect.andThen(perform("remind once", { key: "k" }), perform("cron cron"))
     expect((yield* node.run(all(DurableActors.reminders))).map(({ due }) => due < new Date(0))).toEqual([true, true])
     yield* Effect.sleep(6_000)
     expect(yield* node.run(ask(Worker, "x", new Read()))).toEqual(["cron", "once"])

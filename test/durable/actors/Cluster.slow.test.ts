@@ -7,13 +7,13 @@ import { Account, ask, Balance, database, Deposit, host, onRaft, tell, Transfer 
 
 const names = ["a", "b", "c"]
 const ids = ["ann", "bob", "cy", "di", "ed"]
-const pick = (list) => Effect.map(Random.nextIntBetween(0, list.length), (i) => list[i])
+const pick = (list) => Effect.map(Random.nextIntBetween(0, list.length, { halfOpen: true }), (i) => list[i])
 
 const stores = {
   "on Raft": (cluster) =>
     Effect.forEach(names, (name) => cluster.start(name, onRaft(name, [Account], { lostAfter: 1_000 }))),
   "without replicas": (cluster) =>
-    Effect.zipRight(
+    Effect.andThen(
       cluster.start("store", database()),
       Effect.forEach(names, (name) => cluster.start(name, host(name, [Account], { lostAfter: 1_000 })))
     )
@@ -37,7 +37,7 @@ for (const [where, start] of Object.entries(stores).slice(0, sized(1, Infinity))
             yield* Effect.sleep(300)
           }
         })
-      const clients = yield* Effect.fork(Effect.forEach(names, client, { concurrency: 3 }))
+      const clients = yield* Effect.forkChild(Effect.forEach(names, client, { concurrency: 3 }))
       yield* cluster.nemesis({ duration: "6 seconds", nodes })
       yield* Fiber.join(clients)
       const balances = Effect.forEach(ids, (id) => ask(Account, id, new Balance()))
@@ -54,7 +54,7 @@ for (const [where, start] of Object.entries(stores).slice(0, sized(1, Infinity))
       const cluster = yield* Nodes.make()
       const [a, b, c] = yield* start(cluster)
       const pay = (id) => Effect.replicateEffect(Effect.delay(tell(Account, id, new Deposit({ amount: 1 })), 150), 25)
-      const clients = yield* Effect.fork(a.run(Effect.forEach(ids, pay, { concurrency: 5 })))
+      const clients = yield* Effect.forkChild(a.run(Effect.forEach(ids, pay, { concurrency: 5 })))
       for (const node of [b, c]) {
         yield* Effect.sleep(1_200)
         expect(yield* node.stop).toEqual({ fibers: [], timers: [] })

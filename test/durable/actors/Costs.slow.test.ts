@@ -9,8 +9,7 @@ import { range, story, together } from "./stage.js"
 const commits = []
 const wrap = (store) => ({
   ...store,
-  commit: (batches) =>
-    Effect.zipRight(Effect.sync(() => commits.push(batches)), Effect.delay(store.commit(batches), 20))
+  commit: (batches) => Effect.andThen(Effect.sync(() => commits.push(batches)), Effect.delay(store.commit(batches), 20))
 })
 
 story("a send that has arrived leaves no receipt and no lane", function*({ host }) {
@@ -29,9 +28,9 @@ story("a send that has arrived leaves no receipt and no lane", function*({ host 
 story("a step does not wait for the commit of another partition", function*({ host }) {
   const node = yield* host("a", [Account])
   const deposit = (id) => node.run(tell(Account, id, new Deposit({ amount: 1 })))
-  yield* Effect.zipRight(together(["ann", "bob"], deposit), Effect.sleep(2_150))
+  yield* Effect.andThen(together(["ann", "bob"], deposit), Effect.sleep(2_150))
   commits.length = 0
-  for (const id of ["ann", "bob"]) yield* Effect.zipRight(Effect.fork(deposit(id)), Effect.sleep(5))
+  for (const id of ["ann", "bob"]) yield* Effect.andThen(Effect.forkChild(deposit(id)), Effect.sleep(5))
   expect(commits).toHaveLength(2)
 }, { wrap, partitions: 16 })
 
@@ -48,8 +47,8 @@ story("a second commit gathers the steps of busy turns, and does not wait for al
   const inTurns = (partition) => partition < 16 && (tasks.soon(() => inTurns(partition + 1)), step(partition))
   yield* Effect.sleep(2_150)
   commits.length = 0
-  yield* Effect.zipRight(node.run(Effect.sync(() => step(0))), Effect.sleep(5))
-  yield* Effect.zipRight(node.run(Effect.sync(() => inTurns(1))), Effect.sleep(10))
+  yield* Effect.andThen(node.run(Effect.sync(() => step(0))), Effect.sleep(5))
+  yield* Effect.andThen(node.run(Effect.sync(() => inTurns(1))), Effect.sleep(10))
   expect(commits[1].length).toBeGreaterThan(3)
   expect(commits[1].length).toBeLessThan(15)
 }, { wrap, partitions: 16 })
@@ -72,9 +71,9 @@ for (
   story(`${name} takes a known number of commits, and of rows in each table`, function*({ host }) {
     const node = yield* host("a", [Account])
     yield* together(["ann", "bob"], (id) => node.run(tell(Account, id, new Deposit({ amount: 1_000 }))))
-    yield* Effect.zipRight(node.run(call("first")), Effect.sleep(3_000))
+    yield* Effect.andThen(node.run(call("first")), Effect.sleep(3_000))
     commits.length = 0
-    for (const i of range(100)) yield* Effect.zipRight(node.run(call(i)), Effect.sleep(100))
+    for (const i of range(100)) yield* Effect.andThen(node.run(call(i)), Effect.sleep(100))
     const counts = { commits: commits.length }
     for (const { table } of commits.flat().flatMap(({ writes }) => writes)) counts[table] = (counts[table] ?? 0) + 1
     const perCall = Object.entries(counts).map(([what, count]) => [what, Math.round(count / 100)])

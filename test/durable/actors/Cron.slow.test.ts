@@ -8,7 +8,7 @@ const [minute, quarter, day] = [60_000, 900_000, 86_400_000]
 
 /** The first times of a reminder that is set at `from`, and always fires in time. */
 const times = (text: string, zone: string, from: string, count: number) => {
-  const [first, repeat] = scheduleOf({ cron: Cron.unsafeParse(text, zone) }, Date.parse(from))
+  const [first, repeat] = scheduleOf({ cron: Cron.parseUnsafe(text, zone) }, Date.parse(from))
   const all = [first]
   while (all.length < count) all.push(nextTime(repeat!, all.at(-1)!, all.at(-1)!))
   return all.map((time) => new Date(time).toISOString().slice(0, 19).replace(/:00$/, "")).join(" ")
@@ -30,7 +30,7 @@ const changesIn = (zone: string, year: number) => {
 
 /** The slow twin: it looks at the clocks each minute, and remembers the latest time that they have shown. */
 const watched = (text: string, walls: ReadonlyArray<number>, begin: number) => {
-  const cron = Cron.unsafeParse(text, "UTC")
+  const cron = Cron.parseUnsafe(text, "UTC")
   const [minutes, hours] = text.split(" ")
   const has = (values: ReadonlySet<number>, value: number) => values.size === 0 || values.has(value)
   const matches = (wall: number) => {
@@ -60,7 +60,7 @@ const compare = (zone: string, change: number, random: ReturnType<typeof Prng.ma
       pick(h, h, h, "*", "*/2", `${h},${(h + 1) % 24}`),
       pick("* * *", "* * *", `${near.getUTCDate()} * *`, `* * ${near.getUTCDay()}`)
     ].join(" ")
-    const [expected, cron] = [watched(text, walls, begin), Cron.unsafeParse(text, zone)]
+    const [expected, cron] = [watched(text, walls, begin), Cron.parseUnsafe(text, zone)]
     const edge = begin + at * minute
     const nows = [begin, edge - 1_001, edge - 1, edge, ...expected.filter((one) => Math.abs(one - edge) < 2 * quarter)]
     while (nows.length < 16) nows.push(edge + (random.below(480) - 240) * pick(minute, 60_001, 20 * minute))

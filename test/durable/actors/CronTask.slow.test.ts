@@ -23,9 +23,9 @@ describe("a cron task", () => {
     for (const end of ["kill", "stop"]) {
       for (const node of Object.values(nodes)) {
         time += 30
-        yield* until(time + (yield* Random.nextIntBetween(-500, 3_500)) / 1_000)
+        yield* until(time + (yield* Random.nextIntBetween(-500, 3_500, { halfOpen: true })) / 1_000)
         yield* node[end]
-        yield* Effect.sleep(yield* Random.nextIntBetween(0, 8_000))
+        yield* Effect.sleep(yield* Random.nextIntBetween(0, 8_000, { halfOpen: true }))
         yield* node.restart({ layer: release() })
       }
     }
@@ -63,7 +63,7 @@ describe("a cron task", () => {
     const later = () => layerOf([Other, ...tasks], { partitions: 6 })
     const { nodes } = yield* TestCluster.make(layerOf([Other], { partitions: 6 }), { nodes: ["a", "b", "c"] })
     const deploy = (node) => Effect.all([Effect.sleep("5 seconds"), node.stop, node.restart({ layer: later() })])
-    yield* Effect.zipRight(deploy(nodes.a), Effect.sleep("60 seconds"))
+    yield* Effect.andThen(deploy(nodes.a), Effect.sleep("60 seconds"))
     expect(distinct(runs.map((run) => run.split(" ")[0])).toSorted()).toEqual(names.toSorted())
     expect((yield* nodes.a.run(DurableActors.health)).problems).toEqual([])
 

@@ -44,7 +44,7 @@ describe("a cron task", () => {
     yield* until(52)
     expect(begun).toEqual([10, 30, 40, 50])
     expect(warnings.join()).toContain(`the cron task "report" has not ended its last run`)
-    yield* Effect.zipRight(node.run(retryAll), until(55))
+    yield* Effect.andThen(node.run(retryAll), until(55))
     expect(begun).toEqual([10, 30, 40, 50, 20])
   })
 
@@ -69,7 +69,7 @@ describe("a cron task", () => {
   )
 
   it.effect("may be a plain Effect, which gets the services of the layer", () => {
-    class Mails extends Context.Tag("Mails")<Mails, Array<string>>() {}
+    class Mails extends Context.Service<Mails, Array<string>>()("Mails") {}
     const mails: Array<string> = []
     const Digest = DurableActor.cron("digest", "0 3 * * *", Effect.map(Mails, (sent) => sent.push("digest")))
     const app = Layer.provide(ActorNode.layer([Digest]), Layer.succeed(Mails, mails))

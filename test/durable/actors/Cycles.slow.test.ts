@@ -79,7 +79,7 @@ for (
         )
     })
     const a = yield* host("a", [Relay], { sleepAfter: 1_000 })
-    yield* Effect.zipRight(a.run(together(Object.keys(peers), (id) => call(Relay, id, "open"))), Effect.sleep(2_500))
+    yield* Effect.andThen(a.run(together(Object.keys(peers), (id) => call(Relay, id, "open"))), Effect.sleep(2_500))
     expect(outcomes).toHaveLength(Object.keys(peers).length)
     expect(outcomes).toContain("Deadlock")
   })
@@ -88,7 +88,7 @@ for (
 describe("there is no cycle", () => {
   story("if many actors wait for one slow actor", function*({ host }) {
     const Relay = puppet("Relay", {
-      slow: () => Effect.zipLeft(outcomeOf(call(Relay, "last", "note end")), Effect.sleep(2_000)),
+      slow: () => Effect.tap(outcomeOf(call(Relay, "last", "note end")), Effect.sleep(2_000)),
       ask: () => outcomeOf(call(Relay, "hub", "slow"))
     })
     const a = yield* host("a", [Relay])
@@ -99,7 +99,7 @@ describe("there is no cycle", () => {
 
   const backgrounds = {
     "a fiber in the Scope of a long step": [Effect.forkScoped, 3_000],
-    "a daemon of a short step": [Effect.forkDaemon, 500]
+    "a daemon of a short step": [Effect.forkDetach, 500]
   }
   for (const [name, [fork, millis]] of Object.entries(backgrounds)) {
     for (const words of ["note back", "back"]) {
@@ -108,12 +108,12 @@ describe("there is no cycle", () => {
         const Relay = puppet("Relay", {
           start: () => {
             const ask = outcomeOf(call(Relay, words === "back" ? "y" : "x", words))
-            return Effect.zipRight(fork(Effect.map(ask, (answer) => answers.push(answer))), Effect.sleep(millis))
+            return Effect.andThen(fork(Effect.map(ask, (answer) => answers.push(answer))), Effect.sleep(millis))
           },
           back: () => outcomeOf(call(Relay, "x", "note back"))
         })
         const a = yield* host("a", [Relay])
-        yield* Effect.zipRight(a.run(call(Relay, "x", "start")), Effect.sleep(1_000))
+        yield* Effect.andThen(a.run(call(Relay, "x", "start")), Effect.sleep(1_000))
         expect(answers).toEqual(["back"])
       })
     }
@@ -125,7 +125,7 @@ describe("there is no cycle", () => {
       back: () => Effect.delay(outcomeOf(call(Relay, "x", "note end")), 1_000)
     })
     const [a, b] = [yield* host("a", [Relay]), yield* caller("b", [Relay])]
-    yield* Effect.fork(Effect.delay(a.run(call(Relay, "x", "impatient")), 50))
+    yield* Effect.forkChild(Effect.delay(a.run(call(Relay, "x", "impatient")), 50))
     expect(yield* b.run(call(Relay, "y", "back"))).toBe("end")
   })
 

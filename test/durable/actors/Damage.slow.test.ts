@@ -59,7 +59,7 @@ for (const [table, verb] of [["reminders", "remind"], ["jobs", "run"]]) {
       const { node, notes, perform, release, restart } = yield* begin(table)
       for (const text of ["before", "marked", "later"]) yield* perform(`${verb} ${text}`)
       expect(yield* node.run(all(DurableActors.reminders))).toHaveLength(table === "jobs" ? 0 : 3)
-      yield* Effect.zipRight(restart, Effect.sleep(6_000))
+      yield* Effect.andThen(restart, Effect.sleep(6_000))
       expect(yield* notes).toEqual(["before", "later"])
       const dead = yield* node.run(all(DurableActors.deadLetters))
       expect(dead).toMatchObject([{ tag: table, message: undefined, cause: expect.stringMatching(/later version/) }])
@@ -80,7 +80,7 @@ it.sim(
   Effect.gen(function*() {
     const { node, notes, perform, release, restart } = yield* begin("reminders")
     yield* perform("remind marked")
-    yield* Effect.zipRight(restart, Effect.sleep(6_000))
+    yield* Effect.andThen(restart, Effect.sleep(6_000))
     yield* perform("cancel marked")
     release.isKnown = true
     yield* node.run(Stream.runForEach(DurableActors.deadLetters, ({ key }) => DurableActors.resend(key)))
@@ -96,7 +96,7 @@ it.sim(
     const { node, perform, Worker } = yield* begin("events")
     for (const text of ["before", "marked"]) yield* perform(`publish ${text}`)
     const events = Stream.flatMap(DurableActor.ref(Worker, "x"), (ref) => DurableActor.events(ref, { after: 0 }))
-    expect(yield* node.run(all(Stream.either(events)))).toMatchObject([
+    expect(yield* node.run(all(Stream.result(events)))).toMatchObject([
       { right: { event: "before" } },
       { left: { reason: "Unsupported" } }
     ])
@@ -109,7 +109,7 @@ it.sim(
   Effect.gen(function*() {
     const { node, perform, Worker } = yield* begin("actors")
     for (const id of ["marked", "x"]) yield* perform("remind r", id)
-    expect(yield* node.run(all(Stream.either(DurableActors.ids(Worker))))).toMatchObject([
+    expect(yield* node.run(all(Stream.result(DurableActors.ids(Worker))))).toMatchObject([
       { right: "x" },
       { left: { _tag: "ActorStoreError" } }
     ])

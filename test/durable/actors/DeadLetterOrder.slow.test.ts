@@ -27,7 +27,7 @@ const makeShop = (options = relaxed, down = new Set(["hold"])) => {
     tell: (_, text) => Effect.map(outcomeOf(post(Wallet, "ann", `do ${text}`)), (outcome) => outcome ?? "told")
   })
   const at = (node) => ({
-    order: (words, id = "o1") => Effect.zipLeft(node.run(call(Order, id, words)), Effect.sleep(2_000)),
+    order: (words, id = "o1") => Effect.tap(node.run(call(Order, id, words)), Effect.sleep(2_000)),
     wallet: node.run(notes(Wallet, "ann")),
     letters: node.run(deadLetters),
     resend: ({ key }, options?) => node.run(DurableActors.resend(key, options)),
@@ -81,7 +81,7 @@ describe("a dead letter that later messages of its sender have overtaken", () =>
     const { Order, Wallet, open } = makeShop()
     const slowly = { lostAfter: "10 minutes" }
     const watcher = yield* stage.cluster.start("x", Layer.empty)
-    const caller = yield* Effect.fork(stage.caller(watcher, [Wallet, Order], slowly))
+    const caller = yield* Effect.forkChild(stage.caller(watcher, [Wallet, Order], slowly))
     const a = yield* Effect.delay(open(stage, "a", slowly), 100)
     yield* a.order("send hold")
     expect(yield* watcher.run(deadLetters)).toMatchObject([{ needsForce: false }])
@@ -285,7 +285,7 @@ describe("with strict order, which is the default", () => {
       hold: () => isDown ? Effect.fail("no") : "hold"
     }, strict)
     const a = yield* host("a", [Shop], { mailboxCapacity: 2 })
-    const [{ key }] = yield* Effect.zipRight(a.run(call(Shop, "x", "start")), later(a.run(deadLetters)))
+    const [{ key }] = yield* Effect.andThen(a.run(call(Shop, "x", "start")), later(a.run(deadLetters)))
     isDown = false
     const ref = yield* a.run(DurableActor.ref(Shop, "x"))
     yield* a.run(Effect.all([DurableActors.pause(ref), DurableActors.resend(key), Effect.sleep(100)]))

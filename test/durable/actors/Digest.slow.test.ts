@@ -1,4 +1,4 @@
-import { Chunk, Duration, HashMap, HashSet, Option } from "effect"
+import { Chunk, Duration, Effect, HashMap, HashSet, Option } from "effect"
 import * as Schema from "effect/Schema"
 import { describe, expect, it } from "vitest"
 import * as Actor from "../../../src/actor/Actor.js"
@@ -7,6 +7,7 @@ import { contentOf, digestOf, isSameMessage } from "../../../src/durable/actors/
 import { ActorType } from "../../../src/durable/actors/internal/schemas/ActorType.js"
 import type { Declared } from "../../../src/durable/actors/internal/types.js"
 import * as Codec from "../../../src/network/Codec.js"
+import * as OldSchema from "../../old/Schema.js"
 
 /** A release whose messages `Pay` and `Refund` have these fields. */
 const release = (fields: Schema.Struct.Fields, more: Partial<Declared> = {}) => {
@@ -33,9 +34,15 @@ const repeats = (first: Release, value: object, next: Release, isEarlier = true)
 }
 
 const { Int, String: Text } = Schema
-const euros = Schema.optionalWith(Text, { default: () => "EUR" })
+const euros = Text.pipe(
+  Schema.withDecodingDefaultType(Effect.succeed("EUR")),
+  Schema.withConstructorDefault(Effect.succeed("EUR"))
+)
 let drawn = 0
-const chance = Schema.optionalWith(Schema.Number, { default: () => ++drawn })
+const chance = Schema.Number.pipe(
+  Schema.withDecodingDefaultType(Effect.sync(() => ++drawn)),
+  Schema.withConstructorDefault(Effect.sync(() => ++drawn))
+)
 const defaults = { currency: "EUR", fee: "EUR", at: 0.5 }
 
 class Point {
@@ -47,23 +54,23 @@ const PointSchema = Schema.declare((value) => value instanceof Point, { [Codec.A
 interface Tree {
   readonly parts: ReadonlyArray<Tree>
 }
-const Tree: Schema.Schema<Tree> = Schema.Struct({ parts: Schema.Array(Schema.suspend(() => Tree)) })
+const Tree: Schema.Codec<Tree> = Schema.Struct({ parts: Schema.Array(Schema.suspend(() => Tree)) })
 
 /** A Schema, two equal values of it, and others. */
-const samples: Record<string, readonly [Schema.Schema.Any, ...ReadonlyArray<unknown>]> = {
-  record: [Schema.Record({ key: Text, value: Int }), { a: 1, b: 2 }, { b: 2, a: 1 }, { a: 2, b: 1 }, { a: 1 }, {}],
+const samples: Record<string, readonly [Schema.Top, ...ReadonlyArray<unknown>]> = {
+  record: [Schema.Record(Text, Int), { a: 1, b: 2 }, { b: 2, a: 1 }, { a: 2, b: 1 }, { a: 1 }, {}],
   map: [
-    Schema.ReadonlyMapFromSelf({ key: Int, value: Int }),
+    OldSchema.ReadonlyMapFromSelf({ key: Int, value: Int }),
     new Map([[1, 2], [3, 4]]),
     new Map([[3, 4], [1, 2]]),
     new Map([[1, 4], [3, 2]]),
     new Map([[2, 1], [4, 3]])
   ],
-  set: [Schema.ReadonlySetFromSelf(Int), new Set([1, 4]), new Set([4, 1]), new Set([2, 3]), new Set()],
+  set: [OldSchema.ReadonlySetFromSelf(Int), new Set([1, 4]), new Set([4, 1]), new Set([2, 3]), new Set()],
   // members with one hash are listed in the order in which they were added
   hashSet: [Schema.HashSet(Text), HashSet.make("8t", "fj", "Aa"), HashSet.make("Aa", "fj", "8t"), HashSet.make("8t")],
   hashMap: [
-    Schema.HashMap({ key: Text, value: Int }),
+    Schema.HashMap(Text, Int),
     HashMap.make(["8t", 1], ["fj", 2]),
     HashMap.make(["fj", 2], ["8t", 1]),
     HashMap.make(["8t", 2], ["fj", 1])
@@ -71,7 +78,14 @@ const samples: Record<string, readonly [Schema.Schema.Any, ...ReadonlyArray<unkn
   unknown: [Schema.Unknown, { a: [1n], b: null }, { b: null, a: [1n] }, { a: [1], b: null }, "1", 1, [1], null, true],
   list: [Schema.Array(Schema.Array(Int)), [[1], [2]], [[1], [2]], [[2], [1]], [[1, 2], []], [[1, 2]]],
   chunk: [Schema.Chunk(Int), Chunk.make(1, 2), Chunk.make(1, 2), Chunk.make(2, 1)],
-  tuple: [Schema.Tuple([Text], Int, Text), ["a", 1, "b"], ["a", 1, "b"], ["a", "b"], ["a", 1, 1, "b"], ["a", 1, "c"]],
+  tuple: [
+    Schema.TupleWithRest(Schema.Tuple([Text]), [Int, Text]),
+    ["a", 1, "b"],
+    ["a", 1, "b"],
+    ["a", "b"],
+    ["a", 1, 1, "b"],
+    ["a", 1, "c"]
+  ],
   absent: [
     Schema.Struct({ a: Schema.optional(Int), b: Schema.optional(Int) }),
     {},
@@ -79,11 +93,11 @@ const samples: Record<string, readonly [Schema.Schema.Any, ...ReadonlyArray<unkn
     { a: 0 },
     { b: 0 }
   ],
-  option: [Schema.OptionFromSelf(Int), Option.some(1), Option.some(1), Option.some(2), Option.none()],
-  union: [Schema.Union(Text, Int, Schema.Null), "1", "1", 1, null, ""],
-  date: [Schema.DateFromSelf, new Date(5), new Date(5), new Date(6)],
+  option: [OldSchema.OptionFromSelf(Int), Option.some(1), Option.some(1), Option.some(2), Option.none()],
+  union: [Schema.Union([Text, Int, Schema.Null]), "1", "1", 1, null, ""],
+  date: [OldSchema.DateFromSelf, new Date(5), new Date(5), new Date(6)],
   duration: [Schema.Duration, Duration.seconds(1), Duration.millis(1_000), Duration.seconds(2)],
-  bytes: [Schema.Uint8ArrayFromSelf, Uint8Array.of(1), Uint8Array.of(1), Uint8Array.of(1, 0), Uint8Array.of()],
+  bytes: [Schema.Uint8Array, Uint8Array.of(1), Uint8Array.of(1), Uint8Array.of(1, 0), Uint8Array.of()],
   byHand: [PointSchema, new Point(1), new Point(1), new Point(2)],
   tree: [Tree, { parts: [] }, { parts: [] }, { parts: [{ parts: [] }] }]
 }
@@ -102,7 +116,7 @@ describe("the digest of a message", () => {
   })
 
   it("never changes, because rows contain it", () => {
-    const { hex } = release({ amount: Int, to: Text, tags: Schema.ReadonlySetFromSelf(Text), more: Schema.Unknown })
+    const { hex } = release({ amount: Int, to: Text, tags: OldSchema.ReadonlySetFromSelf(Text), more: Schema.Unknown })
     expect(hex({ amount: 5, to: "Zoë", tags: new Set(["a"]), more: { at: [1.5, null, true] } })).toBe(
       "62393208bde516c90c3e"
     )
@@ -116,7 +130,7 @@ describe("the digest of a message", () => {
 })
 
 describe("a repetition of a message", () => {
-  const plain = release({ amount: Int, kind: Schema.Literal("card", "cash") })
+  const plain = release({ amount: Int, kind: Schema.Literals(["card", "cash"]) })
   const paid = { amount: 5, kind: "cash" }
 
   it("has the same class and content", () => {
@@ -124,12 +138,12 @@ describe("a repetition of a message", () => {
     expect([isSame(paid), isSame({ ...paid, amount: 6 }), isSame(paid, "Refund")]).toEqual([true, false, false])
   })
 
-  const kind = Schema.Literal("card", "cash")
+  const kind = Schema.Literals(["card", "cash"])
   it.each<[string, Schema.Struct.Fields, object]>([
     ["an optional field", { amount: Int, kind, note: Schema.optional(Text) }, { note: "x" }],
     ["a default", { amount: Int, kind, currency: euros }, { currency: "USD" }],
     ["another order", { kind, amount: Int }, { kind: "card" }],
-    ["another literal", { amount: Int, kind: Schema.Literal("gift", "cash", "card") }, { kind: "gift" }],
+    ["another literal", { amount: Int, kind: Schema.Literals(["gift", "cash", "card"]) }, { kind: "gift" }],
     ["a wider type", { amount: Schema.NullOr(Schema.Number), kind: Text }, { amount: null }],
     ["a default that changes", { amount: Int, kind, at: chance }, { kind: "card" }]
   ])("law: is compared by its content after a change of the Schema: %s", (_, fields, difference) => {

@@ -36,7 +36,7 @@ const fleet = async () => {
             ...options
           })
         ),
-        Layer.provide(Logger.remove(Logger.defaultLogger))
+        Layer.provide(Logger.layer([]))
       )
     )
     onTestFinished(() => runtime.dispose())

@@ -1,4 +1,4 @@
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Latch } from "effect"
 import { Scheduler } from "synod/durable/actors/internal/runtime/Scheduler"
 import { describe, expect, it } from "vitest"
 import { call, puppet, range, story, together, work } from "./stage.js"
@@ -57,14 +57,14 @@ describe("the scheduler", () => {
 
 story("an actor with one message does not wait for the backlog of another", function*({ compute, host }) {
   const order = []
-  const gate = yield* Effect.makeLatch()
+  const gate = yield* Latch.make()
   const Actor = puppet("Actor", { wait: () => gate.await, compute: (self) => void (compute(5), order.push(self.id)) })
   const a = yield* host("a", [Actor])
   const calls = []
-  for (const id of ["busy", "quiet"]) calls.push(yield* Effect.fork(a.run(call(Actor, id, "wait"))))
+  for (const id of ["busy", "quiet"]) calls.push(yield* Effect.forkChild(a.run(call(Actor, id, "wait"))))
   yield* Effect.sleep(100)
   for (const id of [...Array(200).fill("busy"), "quiet"]) {
-    calls.push(yield* Effect.fork(a.run(call(Actor, id, "compute"))))
+    calls.push(yield* Effect.forkChild(a.run(call(Actor, id, "compute"))))
   }
   yield* Effect.delay(gate.open, 100)
   yield* Effect.forEach(calls, Fiber.join)
@@ -74,17 +74,17 @@ story("an actor with one message does not wait for the backlog of another", func
 
 story("a type with one actor gets half of the turns beside a type with many", function*({ compute, host }) {
   const order = []
-  const gate = yield* Effect.makeLatch()
+  const gate = yield* Latch.make()
   const typeOf = (name) => puppet(name, { wait: () => gate.await, compute: () => void (compute(2), order.push(name)) })
   const [Many, One] = [typeOf("Many"), typeOf("One")]
   const a = yield* host("a", [Many, One])
   const actors = [...range(10).map((n) => [Many, `${n}`, 10]), [One, "x", 50]]
-  for (const [type, id] of actors) yield* Effect.fork(a.run(call(type, id, "wait")))
+  for (const [type, id] of actors) yield* Effect.forkChild(a.run(call(type, id, "wait")))
   yield* Effect.sleep(100)
   for (const [type, id, count] of actors) {
-    yield* Effect.replicateEffect(Effect.fork(a.run(call(type, id, "compute"))), count)
+    yield* Effect.replicateEffect(Effect.forkChild(a.run(call(type, id, "compute"))), count)
   }
-  yield* Effect.zipRight(Effect.delay(gate.open, 100), Effect.sleep(100))
+  yield* Effect.andThen(Effect.delay(gate.open, 100), Effect.sleep(100))
   expect(order.slice(0, 100).filter((name) => name === "One").length).toBeGreaterThan(40)
 })
 
@@ -96,7 +96,7 @@ story("a handler that blocks its process is named in the log", function*({ compu
 
 for (const place of ["handlers", "jobs"]) {
   story(`${place} that continue together after a wait leave the event loop to others`, function*({ compute, host }) {
-    const gate = yield* Effect.makeLatch()
+    const gate = yield* Latch.make()
     let [steps, turn, longest] = [0, 0, 0]
     const Shop = puppet("Shop", {
       handlers: () =>
@@ -109,7 +109,7 @@ for (const place of ["handlers", "jobs"]) {
       jobs: (self) => self.run(work("handlers"))
     })
     const a = yield* host("a", [Shop])
-    yield* Effect.fork(a.run(together(range(40), (n) => call(Shop, `${n}`, place))))
+    yield* Effect.forkChild(a.run(together(range(40), (n) => call(Shop, `${n}`, place))))
     yield* Effect.all([Effect.sleep(100), gate.open, Effect.sleep(100)])
     expect(steps).toBe(40)
     expect(longest).toBeLessThan(8)

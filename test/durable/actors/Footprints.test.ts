@@ -70,7 +70,7 @@ describe("a step crashes although its handler catches the error of a limit", () 
       const { seen, type } = flooding(
         additions.row,
         (loop, self) =>
-          Effect.zipRight(
+          Effect.andThen(
             Effect.forEach([loop, () => self.collections.rows.clear(), loop], (f) => Effect.exit(Effect.sync(f))),
             end()
           )
@@ -105,7 +105,7 @@ describe("what a step takes back does not count", () => {
     const type = puppet("Party", { both, write }, { collections })
     const a = yield* host("a", [type], small)
     yield* a.run(call(type, "x", "write"))
-    const b = yield* Effect.zipRight(a.stop, host("b", [type], small))
+    const b = yield* Effect.andThen(a.stop, host("b", [type], small))
     expect(yield* b.run(call(type, "x", "both"))).toBe("")
   })
 
@@ -116,7 +116,7 @@ describe("what a step takes back does not count", () => {
     const type = puppet("Party", { start, wake }, { onWake: () => message("wake") })
     const a = yield* host("a", [type], small)
     for (const name of "abcdef") yield* Effect.tap(a.run(call(type, "x", `start ${name}`)), () => void names.push(name))
-    const b = yield* Effect.zipRight(a.stop, host("b", [type], small))
+    const b = yield* Effect.andThen(a.stop, host("b", [type], small))
     expect(yield* b.run(notes(type, "x"))).toContain("woke with 6")
   })
 })

@@ -22,7 +22,7 @@ const tillWith = (mail) =>
     initial: () => 0
   }).on((self) => ({
     *Pay(sum, { amount }) {
-      yield* Effect.yieldNow()
+      yield* Effect.yieldNow
       if (amount > 0) self.run(new Mail())
       if (amount > 100) return yield* Effect.fail("too much")
       return Actor.reply(sum + amount, sum + amount)

@@ -44,7 +44,7 @@ describe("a running attempt of a job", () => {
     take: (_, seconds) =>
       Effect.suspend(() => (events.push(`start ${name}`), Effect.sleep(1_000 * Number(seconds)))).pipe(
         Effect.onInterrupt(() => Effect.sync(() => events.push(`stop ${name}`))),
-        Effect.zipRight(Effect.suspend(() => then(name)))
+        Effect.andThen(Effect.suspend(() => then(name)))
       )
   })
 
@@ -52,9 +52,9 @@ describe("a running attempt of a job", () => {
     const events = []
     const { next, old, Shop } = yield* pair(stage, taking(events))
     yield* next.run(call(Shop, "x", "run take 18"))
-    const stop = yield* Effect.fork(Effect.delay(old.stop, 100))
+    const stop = yield* Effect.forkChild(Effect.delay(old.stop, 100))
     expect(yield* probe(next, Shop, 3)).toEqual([next.name])
-    expect(yield* Effect.zipLeft(Fiber.join(stop), Effect.sleep(100))).toMatchObject({ fibers: [], timers: [] })
+    expect(yield* Effect.tap(Fiber.join(stop), Effect.sleep(100))).toMatchObject({ fibers: [], timers: [] })
     expect([yield* next.run(notes(Shop, "x")), events]).toEqual([["done"], [`start ${old.name}`]])
     expect([...yield* stage.keys("jobs"), ...(yield* stage.keys("counters")).filter((key) => key.startsWith("~job"))])
       .toEqual([])
@@ -67,7 +67,7 @@ describe("a running attempt of a job", () => {
       const report = (word) => together(["x", stranger], (id) => post(Shop, id, `note ${word}`))
       const stream = () => (runs++, Effect.as(Effect.forEach(words, (word) => Effect.delay(report(word), 100)), "done"))
       const { next, old, Shop } = yield* pair(stage, () => ({ stream }))
-      if (isAlone) yield* Effect.zipRight(next.stop, Effect.sleep(1_000))
+      if (isAlone) yield* Effect.andThen(next.stop, Effect.sleep(1_000))
       yield* Effect.all([old.run(call(Shop, "x", "run stream")), Effect.timeout(Effect.delay(old.stop, 500), 5_000)])
       if (isAlone) yield* next.restart()
       const found = yield* Effect.delay(next.run(together(["x", stranger], (id) => notes(Shop, id))), 500)
@@ -81,7 +81,7 @@ describe("a running attempt of a job", () => {
       late: () => Effect.asVoid(Effect.delay(post(Shop, stranger, "note called"), 2_000))
     }))
     const operator = (action) => Effect.flatMap(DurableActor.ref(Shop, stranger), action)
-    yield* next.run(Effect.zipRight(operator(DurableActors.pause), call(Shop, "x", "start")))
+    yield* next.run(Effect.andThen(operator(DurableActors.pause), call(Shop, "x", "start")))
     yield* Effect.all([Effect.delay(old.stop, 100), Effect.delay(next.run(operator(DurableActors.resume)), 4_000)], {
       concurrency: 2
     })
@@ -99,12 +99,12 @@ describe("a running attempt of a job", () => {
 
   story("counts as failed at the next owner, which follows the Schedule", function*(stage) {
     const events = []
-    const retry = Schedule.intersect(Schedule.spaced(1_000), Schedule.recurs(2))
+    const retry = Schedule.max([Schedule.spaced(1_000), Schedule.recurs(2)])
     const { next, old, Shop } = yield* pair(stage, taking(events, (name) => Effect.fail(`broken at ${name}`)), {
       declared: { jobOptions: { Work: { retry } } }
     })
     // the second attempt runs when the host stops
-    yield* Effect.zipRight(next.run(call(Shop, "x", "run take 3")), Effect.delay(old.stop, 4_500))
+    yield* Effect.andThen(next.run(call(Shop, "x", "run take 3")), Effect.delay(old.stop, 4_500))
     expect(yield* Effect.delay(next.run(deadLetters), 5_000)).toMatchObject([{ cause: `broken at ${next.name}` }])
     expect(events).toEqual([old, old, next].map(({ name }) => `start ${name}`))
   })
@@ -122,7 +122,7 @@ describe("a running attempt of a job", () => {
     const events = []
     const { next, old, Shop } = yield* pair(stage, taking(events))
     yield* next.run(call(Shop, "x", "run take 5"))
-    yield* Effect.zipRight(Effect.fork(Effect.delay(old.stop, 100)), Effect.delay(old.kill, 2_000))
+    yield* Effect.andThen(Effect.forkChild(Effect.delay(old.stop, 100)), Effect.delay(old.kill, 2_000))
     expect(yield* Effect.delay(next.run(notes(Shop, "x")), 9_000)).toEqual(["done"])
     expect(events.filter((event) => event.startsWith("start"))).toEqual([`start ${old.name}`, `start ${next.name}`])
   })
@@ -131,7 +131,7 @@ describe("a running attempt of a job", () => {
     const events = []
     const { next, old, Shop, typeAt } = yield* pair(stage, taking(events))
     yield* next.run(call(Shop, "x", "run take 12"))
-    const stop = yield* Effect.fork(Effect.delay(old.stop, 100))
+    const stop = yield* Effect.forkChild(Effect.delay(old.stop, 100))
     const third = yield* Effect.delay(stage.host("c", [typeAt("c")], options), 2_000)
     yield* Effect.all([Effect.delay(next.stop, 2_000), Fiber.join(stop), Effect.sleep(100)])
     expect([yield* third.run(notes(Shop, "x")), events]).toEqual([["done"], [`start ${old.name}`]])
@@ -151,7 +151,7 @@ describe("a running attempt of a job", () => {
     const scripts = { ...taking(events)("a"), run: (self) => void range(3).forEach(() => self.run(work("take 1"))) }
     const Shop = puppet("Shop", scripts, { jobOptions: { Work: { concurrency: 1 } } })
     const a = yield* host("a", [Shop], options)
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run")), Effect.delay(a.stop, 100))
+    yield* Effect.andThen(a.run(call(Shop, "x", "run")), Effect.delay(a.stop, 100))
     expect(events).toEqual(["start a"])
   })
 })
@@ -162,10 +162,10 @@ describe("a running handler", () => {
       slow: () =>
         Effect.as(Effect.delay(together([neighbours[0], stranger], (id) => call(Shop, id, "pass")), 6_000), name)
     }))
-    const slow = yield* Effect.fork(next.run(call(Shop, "x", "slow")))
-    const stop = yield* Effect.fork(Effect.timeout(Effect.delay(old.stop, 100), 8_000))
+    const slow = yield* Effect.forkChild(next.run(call(Shop, "x", "slow")))
+    const stop = yield* Effect.forkChild(Effect.timeout(Effect.delay(old.stop, 100), 8_000))
     expect(yield* probe(next, Shop, 4)).toEqual([old.name])
-    expect(yield* Effect.zipLeft(Fiber.join(slow), Fiber.join(stop))).toBe(old.name)
+    expect(yield* Effect.tap(Fiber.join(slow), Fiber.join(stop))).toBe(old.name)
   })
 
   story("is served through a closed gate", function*(stage) {
@@ -194,7 +194,7 @@ describe("a running handler", () => {
       const { next, old, Shop } = yield* pair(stage, () => ({ slow }))
       let isOver = false
       const again = (id) => Effect.flatMap(call(Shop, id, "slow"), () => isOver ? Effect.void : again(id))
-      const load = yield* Effect.fork(
+      const load = yield* Effect.forkChild(
         next.run(together(range(3), (i) => Effect.delay(again(neighbours[i]), i * millis / 3)))
       )
       yield* Effect.timeout(Effect.delay(old.stop, 1_100), 6_000)
@@ -209,7 +209,9 @@ describe("a running handler", () => {
     const slow = () => (begun++, Effect.map(Effect.sleep(1_000), () => void ended++))
     const { next, old, Shop } = yield* pair(stage, () => ({ slow }))
     const many = range(160).map(String).filter((id) => partition(id) === partition("x")).slice(0, 30)
-    const load = yield* Effect.fork(next.run(together(many, (id, i) => Effect.delay(call(Shop, id, "slow"), 300 * i))))
+    const load = yield* Effect.forkChild(
+      next.run(together(many, (id, i) => Effect.delay(call(Shop, id, "slow"), 300 * i)))
+    )
     yield* Effect.timeout(Effect.delay(old.stop, 1_100), 6_000)
     yield* Fiber.join(load)
     expect(ended).toBe(begun)
@@ -217,9 +219,9 @@ describe("a running handler", () => {
 
   story("that begins during the handover does not hold back the quick steps of its class", function*(stage) {
     const { next, old, Shop } = yield* pair(stage, () => ({ slow: (_, millis) => Effect.sleep(Number(millis)) }))
-    yield* Effect.fork(next.run(call(Shop, "x", "slow 1000")))
-    const slow = yield* Effect.fork(Effect.delay(next.run(call(Shop, neighbours[0], "slow 8000")), 700))
-    const stop = yield* Effect.fork(Effect.delay(old.stop, 100))
+    yield* Effect.forkChild(next.run(call(Shop, "x", "slow 1000")))
+    const slow = yield* Effect.forkChild(Effect.delay(next.run(call(Shop, neighbours[0], "slow 8000")), 700))
+    const stop = yield* Effect.forkChild(Effect.delay(old.stop, 100))
     const where = Effect.delay(next.run(call(Shop, neighbours[1], "where", { timeout: 1_500 })), 1_500)
     expect(yield* Effect.replicateEffect(where, 3)).toEqual([old.name, old.name, old.name])
     yield* Effect.all([Fiber.join(stop), Fiber.join(slow)])
@@ -237,8 +239,8 @@ describe("a slow finalizer", () => {
     const events = []
     const { next, old, Shop } = yield* pair(stage, holding(events))
     yield* next.run(Effect.all([call(Shop, "x", "hold 6000"), call(Shop, neighbours[0], "hold 10")]))
-    const stop = yield* Effect.fork(Effect.timeout(old.stop, 8_000))
-    const use = yield* Effect.fork(Effect.delay(next.run(call(Shop, "x", "use")), 500))
+    const stop = yield* Effect.forkChild(Effect.timeout(old.stop, 8_000))
+    const use = yield* Effect.forkChild(Effect.delay(next.run(call(Shop, "x", "use")), 500))
     expect(yield* probe(next, Shop, 4)).toEqual([old.name])
     yield* Effect.all([Fiber.join(stop), Fiber.join(use)])
     expect(events).toEqual([`${neighbours[0]} released`, "x released", `x used at ${next.name}`])
@@ -263,7 +265,7 @@ describe("a slow finalizer", () => {
   story("of another actor loses no message of one that is stopped with it", function*(stage) {
     const { next, old, Shop } = yield* pair(stage, (name) => ({
       ...holding([])(name),
-      brief: () => Effect.as(Effect.zipRight(Effect.addFinalizer(() => Effect.void), Effect.sleep(100)), name)
+      brief: () => Effect.as(Effect.andThen(Effect.addFinalizer(() => Effect.void), Effect.sleep(100)), name)
     }))
     yield* next.run(call(Shop, "x", "hold 6000"))
     const calls = next.run(together(range(3), () => call(Shop, neighbours[0], "brief", { timeout: 3_000 })))

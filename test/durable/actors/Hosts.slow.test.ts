@@ -20,7 +20,7 @@ const owners = (store) =>
   Effect.map(routes(store), (all) => [...new Set(all.map(({ owner }) => nodeOf(owner)))].toSorted().join(""))
 const callAll = (node, words = "pass") => node.run(together(range(24), (id) => call(Cell, `${id}`, words)))
 const hostsOf = (host, names) =>
-  Effect.forEach([...names], (name) => Effect.zipLeft(host(name, [Cell]), Effect.sleep(1_000)))
+  Effect.forEach([...names], (name) => Effect.tap(host(name, [Cell]), Effect.sleep(1_000)))
 /** Looks at the nodes for this many seconds. */
 const stayReady = (nodes, seconds) =>
   Effect.forEach(
@@ -43,7 +43,7 @@ describe("hosts that cannot reach each other", () => {
       isLive: true,
       problems: [expect.stringMatching(/takes no actors yet: it has no connection from a to this node/)]
     })
-    yield* Effect.zipRight(cluster.heal, Effect.sleep(2_000))
+    yield* Effect.andThen(cluster.heal, Effect.sleep(2_000))
     expect(yield* owners(store)).toBe("abc")
     expect(yield* readiness([a, b, c])).toEqual([true, true, true])
   }, wide)
@@ -55,14 +55,14 @@ describe("hosts that cannot reach each other", () => {
     expect(yield* owners(store)).toBe("bc")
     expect(yield* readiness([a])).toEqual([false])
     expect(logged(/has withdrawn.*no connection to b, to c/)).toHaveLength(1)
-    yield* Effect.zipRight(cluster.heal, Effect.sleep(5_000))
+    yield* Effect.andThen(cluster.heal, Effect.sleep(5_000))
     expect(yield* owners(store)).toBe("abc")
     expect(yield* a.run(together(range(24), (id) => notes(Cell, `${id}`)))).toEqual(range(24).map(() => ["once"]))
   }, { ...wide, seeds: 2 })
 
   story("the younger of two withdraws, and takes over when the elder dies", function*({ cluster, host, store }) {
     const [b, a] = yield* hostsOf(host, "ba")
-    yield* Effect.zipRight(cluster.cut(a, b), Effect.sleep(6_000))
+    yield* Effect.andThen(cluster.cut(a, b), Effect.sleep(6_000))
     expect(yield* owners(store)).toBe("b")
     yield* b.kill
     yield* callAll(a)
@@ -70,10 +70,10 @@ describe("hosts that cannot reach each other", () => {
 
   story("a host that loses its links one by one ends as the smaller side", function*({ cluster, host, store }) {
     const [a, b, c] = yield* hostsOf(host, "abc")
-    yield* Effect.zipRight(cluster.cut(a, b), Effect.sleep(10_000))
+    yield* Effect.andThen(cluster.cut(a, b), Effect.sleep(10_000))
     expect(yield* owners(store)).toBe("ac")
     yield* callAll(b)
-    yield* Effect.zipRight(cluster.cut(a, c), Effect.sleep(10_000))
+    yield* Effect.andThen(cluster.cut(a, c), Effect.sleep(10_000))
     expect(yield* owners(store)).toBe("bc")
   }, wide)
 
@@ -105,11 +105,11 @@ describe("hosts that cannot reach each other", () => {
     const web = yield* caller("web", [Cell])
     const before = yield* Effect.delay(routes(store), 1_000)
     for (const [from, to] of [[web, a], [b, web]]) {
-      yield* Effect.zipRight(cluster.heal, cluster.cut(from, to, { oneWay: true }))
+      yield* Effect.andThen(cluster.heal, cluster.cut(from, to, { oneWay: true }))
       yield* callAll(web)
       expect(yield* health(web)).toMatchObject({ isReady: true, problems: [expect.stringMatching(/no connection/)] })
     }
-    yield* Effect.zipRight(cluster.cut(web, [a, b]), Effect.sleep(10_000))
+    yield* Effect.andThen(cluster.cut(web, [a, b]), Effect.sleep(10_000))
     expect(yield* readiness([a, b, web])).toEqual([true, true, false])
     expect(yield* web.run(outcomeOf(call(Cell, "x", "pass")))).toBe("Unreachable")
     expect(yield* routes(store)).toEqual(before)
@@ -130,7 +130,7 @@ describe("hosts that cannot reach each other", () => {
       expect(ready).toContain(true)
       yield* together(nodes.filter((_, i) => ready[i]), (node) => callAll(node))
       expect(yield* Effect.delay(routes(store), 10_000)).toEqual(before)
-      yield* Effect.zipRight(cluster.heal, Effect.sleep(22_000))
+      yield* Effect.andThen(cluster.heal, Effect.sleep(22_000))
       expect(yield* readiness(nodes)).not.toContain(false)
     },
     { partitions: 8, seeds: scaled(2, 4) }
@@ -146,13 +146,13 @@ describe("health", () => {
       const store = yield* cluster.start("store", database())
       const a = yield* cluster.start("a", remoteHost("a", [Cell]))
       yield* callAll(a)
-      yield* Effect.zipRight(cluster.cut(a, store), a.run(Effect.flip(call(Cell, "x", "pass"))))
+      yield* Effect.andThen(cluster.cut(a, store), a.run(Effect.flip(call(Cell, "x", "pass"))))
       expect(yield* health(a)).toEqual({
         isReady: false,
         isLive: true,
         problems: [expect.stringMatching(/store has not answered/)]
       })
-      yield* Effect.zipRight(cluster.heal, Effect.sleep(5_000))
+      yield* Effect.andThen(cluster.heal, Effect.sleep(5_000))
       expect(yield* health(a)).toEqual({ isReady: true, isLive: true, problems: [] })
     })
   )
@@ -193,7 +193,7 @@ describe("health", () => {
     { seeds: 1 },
     Effect.gen(function*() {
       const a = yield* (yield* Nodes.make()).start("a", alone([Cell]))
-      yield* Effect.zipRight(a.run(DurableActors.ready), stayReady([a], 20))
+      yield* Effect.andThen(a.run(DurableActors.ready), stayReady([a], 20))
     })
   )
 
@@ -210,8 +210,8 @@ describe("health", () => {
   story("ends as a stop begins", function*({ host }) {
     const [a] = yield* hostsOf(host, "a")
     const node = yield* a.run(DurableActors.DurableActors)
-    yield* Effect.fork(Effect.ignore(a.run(call(Cell, "x", "hang"))))
-    const stop = yield* Effect.delay(Effect.fork(a.stop), 100)
+    yield* Effect.forkChild(Effect.ignore(a.run(call(Cell, "x", "hang"))))
+    const stop = yield* Effect.delay(Effect.forkChild(a.stop), 100)
     yield* Effect.sleep(100)
     expect(healthOf(node)).toEqual({ isReady: false, isLive: true, problems: ["the node is stopping"] })
     yield* Fiber.join(stop)

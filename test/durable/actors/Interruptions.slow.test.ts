@@ -7,7 +7,7 @@ const pay = (id) => Effect.ignore(post(Ledger, id, "note paid"))
 
 const handlers = {
   "in a finalizer": (id) => Effect.ensuring(Effect.sleep(5_000), pay(id)),
-  "after an uninterruptible wait": (id) => Effect.uninterruptible(Effect.zipRight(Effect.sleep(5_000), pay(id)))
+  "after an uninterruptible wait": (id) => Effect.uninterruptible(Effect.andThen(Effect.sleep(5_000), pay(id)))
 }
 
 for (const [name, handler] of Object.entries(handlers)) {
@@ -19,7 +19,7 @@ for (const [name, handler] of Object.entries(handlers)) {
     const ids = range(8).map(String)
     const a = yield* host("a", [Shop, Ledger])
     yield* a.run(together(ids, (id) => call(Shop, id, "start")))
-    yield* Effect.zipRight(host("b", [Shop, Ledger]), Effect.sleep(20_000))
+    yield* Effect.andThen(host("b", [Shop, Ledger]), Effect.sleep(20_000))
     expect(yield* a.run(together(ids, (id) => notes(Ledger, id)))).toEqual(ids.map(() => ["paid"]))
   })
 }
@@ -30,12 +30,12 @@ story("the automatic keys behind a relay last as long as their job", function*({
     "Shop",
     {
       start: (self) => self.run(work("job")),
-      job: () => Effect.zipRight(call(Relay, "r", "relay"), Effect.fail("down"))
+      job: () => Effect.andThen(call(Relay, "r", "relay"), Effect.fail("down"))
     },
-    { jobOptions: { Work: { retry: Schedule.intersect(Schedule.spaced(8_000), Schedule.recurs(2)) } } }
+    { jobOptions: { Work: { retry: Schedule.max([Schedule.spaced(8_000), Schedule.recurs(2)]) } } }
   )
   const a = yield* host("a", [Shop, Relay, Ledger], { keyLifetime: 2_000 })
-  yield* Effect.zipRight(a.run(call(Shop, "x", "start")), Effect.sleep(20_000))
+  yield* Effect.andThen(a.run(call(Shop, "x", "start")), Effect.sleep(20_000))
   expect(yield* a.run(notes(Ledger, "x"))).toEqual(["paid"])
 })
 
@@ -46,7 +46,7 @@ story("a due reminder fires although onWake cancels it and sets it again", funct
     { onWake: () => message("wake") }
   )
   const a = yield* host("a", [Shop], { sleepAfter: 500 })
-  yield* Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(4_000))
+  yield* Effect.andThen(a.run(notes(Shop, "x")), Effect.sleep(4_000))
   expect(yield* a.run(notes(Shop, "x"))).toEqual(["fired"])
 })
 
@@ -77,9 +77,9 @@ const endless = () => {
 story("a job ends although the commit that cancels it is fenced", function*({ host }) {
   const { counts, Shop } = endless()
   const a = yield* host("a", [Shop])
-  yield* Effect.zipRight(a.run(call(Shop, "x", "start")), Effect.sleep(100))
+  yield* Effect.andThen(a.run(call(Shop, "x", "start")), Effect.sleep(100))
   link.fencesNext = true
-  yield* Effect.zipRight(outcomeOf(a.run(call(Shop, "x", "cancel"))), Effect.sleep(2_000))
+  yield* Effect.andThen(outcomeOf(a.run(call(Shop, "x", "cancel"))), Effect.sleep(2_000))
   expect(counts.running).toBe(0)
 }, { wrap })
 

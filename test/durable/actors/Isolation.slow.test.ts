@@ -1,5 +1,5 @@
 import { it } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Latch } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { describe, expect } from "vitest"
 import { alone } from "./bank.js"
@@ -10,7 +10,7 @@ describe("while a step waits, self refuses", () => {
   const late = {
     "a promise": (released, use) => Effect.sync(() => void released.then(use)),
     "a timer": (released, use) => Effect.sync(() => void setTimeout(() => released.then(use))),
-    "a fiber": (released, use) => Effect.forkDaemon(Effect.map(Effect.promise(() => released), use))
+    "a fiber": (released, use) => Effect.forkDetach(Effect.map(Effect.promise(() => released), use))
   }
   const deferred = () => {
     let resolve
@@ -29,7 +29,7 @@ describe("while a step waits, self refuses", () => {
                 used.resolve(error.message)
               }
             }
-            return Effect.zipRight(start(released.promise, use), exit)
+            return Effect.andThen(start(released.promise, use), exit)
           },
           second: (self) =>
             Effect.promise(async () => {
@@ -65,13 +65,13 @@ describe("while a step waits, self refuses", () => {
 it.live("no handler and no job sees the AsyncLocalStorage of a request", () =>
   Effect.gen(function*() {
     const storage = new AsyncLocalStorage()
-    const [isWaiting, gate, hasEnded] = yield* Effect.replicateEffect(Effect.makeLatch(), 3)
+    const [isWaiting, gate, hasEnded] = yield* Effect.replicateEffect(Latch.make(), 3)
     const seen = []
     const look = () => void seen.push(storage.getStore())
     const Shop = puppet("Shop", {
       look,
-      wait: (self) => Effect.map(Effect.zipRight(isWaiting.open, gate.await), () => (look(), self.run(work("job")))),
-      job: () => (look(), Effect.zipRight(Effect.promise(async () => look()), hasEnded.open))
+      wait: (self) => Effect.map(Effect.andThen(isWaiting.open, gate.await), () => (look(), self.run(work("job")))),
+      job: () => (look(), Effect.andThen(Effect.promise(async () => look()), hasEnded.open))
     })
     yield* Effect.provide(
       Effect.gen(function*() {
@@ -79,7 +79,7 @@ it.live("no handler and no job sees the AsyncLocalStorage of a request", () =>
         const as = (user, effect) =>
           Effect.promise(() => storage.run(user, () => Effect.runPromise(Effect.provide(effect, context))))
         yield* as("ann", call(Shop, "x", "look"))
-        const waiting = yield* Effect.fork(as("bob", call(Shop, "x", "wait")))
+        const waiting = yield* Effect.forkChild(as("bob", call(Shop, "x", "wait")))
         yield* Effect.all([isWaiting.await, as("eve", gate.open), Fiber.join(waiting), hasEnded.await])
       }),
       alone([Shop])
@@ -91,14 +91,14 @@ describe("the resources of an actor", () => {
   const begin = (events, closing = Effect.void) => {
     const note = (text) => Effect.sync(() => void events.push(text))
     const open = (_, name) =>
-      Effect.asVoid(Effect.acquireRelease(note(`open ${name}`), () => Effect.zipRight(closing, note(`close ${name}`))))
+      Effect.asVoid(Effect.acquireRelease(note(`open ${name}`), () => Effect.andThen(closing, note(`close ${name}`))))
     return puppet(
       "Shop",
       {
         open,
-        fail: (_, name) => Effect.zipRight(open(_, name), Effect.fail("no")),
-        die: (_, name) => Effect.zipRight(open(_, name), Effect.die("boom")),
-        stall: (_, name) => Effect.zipRight(open(_, name), Effect.never)
+        fail: (_, name) => Effect.andThen(open(_, name), Effect.fail("no")),
+        die: (_, name) => Effect.andThen(open(_, name), Effect.die("boom")),
+        stall: (_, name) => Effect.andThen(open(_, name), Effect.never)
       },
       { stepTimeout: 1_000 }
     )
@@ -126,7 +126,7 @@ describe("the resources of an actor", () => {
   story("are logged with its name if a finalizer crashes", function*({ host, logged }) {
     const Shop = begin([], Effect.die("boom"))
     const a = yield* host("a", [Shop], { sleepAfter: 100 })
-    yield* Effect.zipRight(a.run(call(Shop, "x", "open")), Effect.sleep(1_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "open")), Effect.sleep(1_000))
     expect(logged(/a finalizer of Shop "x" has crashed/)).toHaveLength(1)
   }, { crashes: true })
 
@@ -146,7 +146,7 @@ describe("the resources of an actor", () => {
     const ids = [..."abcdefgh"]
     for (const id of ids) yield* a.run(call(Shop, id, `open ${id}`))
     const b = yield* host("b", [Shop])
-    yield* Effect.fork(a.stop)
+    yield* Effect.forkChild(a.stop)
     yield* Effect.delay(b.run(Effect.forEach(ids, (id) => call(Shop, id, `open ${id} again`))), 10)
     for (const id of ids) {
       expect(events.filter((text) => text.split(" ")[1] === id)).toEqual([

@@ -64,13 +64,13 @@ describe("an equal call of a job takes effect once", () => {
       class Add extends Actor.Message("Add", { [field]: Schema.Int }) {}
       const Sum = DurableActor.make("Sum", { messages: [Add], state: Schema.Int, initial: () => 0, ...options })
         .on({ Add: (sum, add) => (handled.push(add[field]), sum + add[field]) })
-      const job = () => Effect.zipRight(tell(Sum, "x", new Add({ [field]: 5 })), end)
+      const job = () => Effect.andThen(tell(Sum, "x", new Add({ [field]: 5 })), end)
       return [puppet("Shop", { run: (self) => self.run(work("job")), job }), Sum]
     }
     const before = release("cents", {}, Effect.fail("broken"))
     const after = release("amount", { renamed: { "Add.cents": "amount" } }, Effect.succeed("done"))
     const a = yield* host("a", before)
-    yield* Effect.zipRight(a.run(call(before[0], "x", "run")), Effect.delay(a.stop, 100))
+    yield* Effect.andThen(a.run(call(before[0], "x", "run")), Effect.delay(a.stop, 100))
     const b = yield* host("b", after)
     expect([yield* Effect.delay(b.run(notes(after[0], "x")), 1_000), handled]).toEqual([["done"], [5]])
   })
@@ -115,7 +115,7 @@ describe("a call that had no effect leaves its key to its repetition", () => {
             )
         })
         const a = yield* host("a", [Shop, Bank])
-        yield* Effect.zipRight(a.run(post(Shop, "x", words)), Effect.sleep(1_000))
+        yield* Effect.andThen(a.run(post(Shop, "x", words)), Effect.sleep(1_000))
         expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["done"], [...handled]])
       }, { crashes: true })
     }
@@ -132,7 +132,7 @@ describe("a job is reported as stuck while", () => {
       slow: () => Effect.sleep(2_500)
     })
     const a = yield* host("a", [Shop], { maxOutboxBytes: 30_000 })
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run")), Effect.sleep(4_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "run")), Effect.sleep(4_000))
     expect(JSON.stringify(yield* stuck(a))).toContain("the job Work waits: the outbox has no room for its result")
     expect(yield* Effect.delay(stuck(a), 8_000)).toEqual([])
   })
@@ -146,7 +146,7 @@ describe("a job is reported as stuck while", () => {
       .on((self) => ({ Start: (n) => (self.run(new Render()), n) }), { Render: () => Effect.fail("broken") })
     yield* Effect.flatMap(host("a", [Earlier]), ({ stop }) => stop)
     const b = yield* host("b", [Later])
-    yield* Effect.zipRight(b.run(tell(Later, "x", new Start())), Effect.delay(b.stop, 50))
+    yield* Effect.andThen(b.run(tell(Later, "x", new Start())), Effect.delay(b.stop, 50))
     const c = yield* host("c", [Earlier])
     expect(JSON.stringify(yield* Effect.delay(stuck(c), 7_000))).toContain("the job Render waits: it cannot be read")
   })

@@ -1,5 +1,6 @@
 import { Clock, Effect, Schedule } from "effect"
 import { describe, expect } from "vitest"
+import * as OldSchedule from "../../old/Schedule.js"
 import {
   call,
   deadLetters,
@@ -58,18 +59,18 @@ describe("a class of jobs", () => {
 
   story("follows its Schedule, and then becomes a dead letter", function*({ host }) {
     const { fail, seconds } = failing()
-    const Shop = shop({ fail }, { retry: Schedule.intersect(Schedule.exponential(1_000), Schedule.recurs(3)) })
+    const Shop = shop({ fail }, { retry: Schedule.max([Schedule.exponential(1_000), Schedule.recurs(3)]) })
     const a = yield* host("a", [Shop])
-    yield* Effect.zipRight(a.run(call(Shop, "x", "run fail")), Effect.sleep(20_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "run fail")), Effect.sleep(20_000))
     expect(seconds).toEqual([0, 1, 3, 7])
     expect(yield* a.run(deadLetters)).toMatchObject([{ tag: "Work", cause: "no luck" }])
   })
 
   story("gives the error to its Schedule", function*({ host }) {
     const errors = []
-    const retry = Schedule.recurs(1).pipe(Schedule.tapInput((error) => Effect.sync(() => errors.push(error))))
+    const retry = Schedule.recurs(1).pipe(OldSchedule.tapInput((error) => Effect.sync(() => errors.push(error))))
     const Shop = shop(failing(), { retry })
-    yield* Effect.zipRight((yield* host("a", [Shop])).run(call(Shop, "x", "run fail")), Effect.sleep(1_000))
+    yield* Effect.andThen((yield* host("a", [Shop])).run(call(Shop, "x", "run fail")), Effect.sleep(1_000))
     expect(errors).toEqual(["no luck", "no luck"])
   })
 
@@ -84,7 +85,7 @@ describe("a class of jobs", () => {
   })
 
   story("whose Schedule throws logs that, and gives the job up", function*({ host, logged }) {
-    const Shop = shop(failing(), { retry: Schedule.tapInput(() => JSON.parse("{"))(Schedule.forever) })
+    const Shop = shop(failing(), { retry: OldSchedule.tapInput(() => JSON.parse("{"))(Schedule.forever) })
     const a = yield* host("a", [Shop])
     yield* a.run(call(Shop, "x", "run fail"))
     expect(yield* Effect.delay(a.run(deadLetters), 100)).toMatchObject([{ cause: "no luck" }])
@@ -116,7 +117,7 @@ describe("a class of jobs", () => {
       expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Shop, "y")]))).toEqual([["given up"], []])
       expect(logged(/the job Work of Shop "x".*has not ended/)).not.toEqual([])
       expect(yield* Effect.delay(a.run(notes(Shop, "y")), 11_000)).toEqual(["done"])
-      yield* Effect.zipRight(a.run(call(Shop, "x", "run stuck")), Effect.sleep(3_000))
+      yield* Effect.andThen(a.run(call(Shop, "x", "run stuck")), Effect.sleep(3_000))
       yield* Effect.timeout(a.stop, 10_000)
     }
   )
@@ -132,7 +133,7 @@ describe("a class of jobs", () => {
 describe("the failures of a job count across owners", () => {
   const limits = {
     maxJobAttempts: [{}, { maxJobAttempts: 6 }],
-    "a Schedule": [{ retry: Schedule.intersect(Schedule.spaced(1_000), Schedule.recurs(5)) }, {}]
+    "a Schedule": [{ retry: Schedule.max([Schedule.spaced(1_000), Schedule.recurs(5)]) }, {}]
   }
   for (const [name, [ofClass, ofLayer]] of Object.entries(limits)) {
     story(`for ${name}`, function*({ host }) {
@@ -140,8 +141,8 @@ describe("the failures of a job count across owners", () => {
       const Shop = shop({ fail }, ofClass)
       const a = yield* host("a", [Shop], ofLayer)
       yield* a.run(call(Shop, "x", "run fail"))
-      yield* Effect.zipRight(Effect.delay(a.stop, 1_200), a.restart())
-      yield* Effect.zipRight(Effect.delay(a.kill, 500), a.restart())
+      yield* Effect.andThen(Effect.delay(a.stop, 1_200), a.restart())
+      yield* Effect.andThen(Effect.delay(a.kill, 500), a.restart())
       expect(yield* Effect.delay(a.run(deadLetters), 15_000)).toHaveLength(1)
       expect(seconds).toHaveLength(6)
     })
@@ -150,10 +151,10 @@ describe("the failures of a job count across owners", () => {
 
 story("the next owner waits for the rest of a job's delay, and continues its Schedule", function*({ host }) {
   const { fail, seconds } = failing()
-  const Shop = shop({ fail }, { retry: Schedule.intersect(Schedule.exponential(5_000), Schedule.recurs(2)) })
+  const Shop = shop({ fail }, { retry: Schedule.max([Schedule.exponential(5_000), Schedule.recurs(2)]) })
   const a = yield* host("a", [Shop])
   yield* a.run(call(Shop, "x", "run fail"))
-  yield* Effect.replicateEffect(Effect.zipRight(Effect.delay(a.stop, 2_200), a.restart()), 8)
+  yield* Effect.replicateEffect(Effect.andThen(Effect.delay(a.stop, 2_200), a.restart()), 8)
   expect(seconds).toEqual([0, 5, 15])
 })
 
@@ -170,7 +171,7 @@ describe("a job spends no attempt", () => {
     story(`at a host ${name}`, function*({ host, keys }) {
       yield* (yield* host("first", [...new Set([First, Other])])).stop
       const a = yield* host("a", [Second], { handoverTimeout: 1 })
-      yield* Effect.zipRight(a.run(call(Second, "x", "run")), a.stop)
+      yield* Effect.andThen(a.run(call(Second, "x", "run")), a.stop)
       const b = yield* host("b", [Other], { maxJobAttempts: 2 })
       yield* Effect.delay(b.stop, 6_000)
       expect(yield* keys("dead_letters")).toEqual([])
@@ -194,7 +195,7 @@ describe("a job with a name", () => {
       regret: (self) => (self.cancelJob("a/b"), Effect.fail("regret"))
     }, options)
     const a = yield* host("a", [Shop], { handoverTimeout: 1 })
-    const perform = (words, id = "x") => Effect.zipRight(a.run(outcomeOf(call(Shop, id, words))), Effect.sleep(100))
+    const perform = (words, id = "x") => Effect.andThen(a.run(outcomeOf(call(Shop, id, words))), Effect.sleep(100))
     return { a, events, perform, results: Effect.delay(a.run(notes(Shop, "x")), 5_000) }
   }
 

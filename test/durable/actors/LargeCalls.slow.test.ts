@@ -11,15 +11,15 @@ const patient = { timeout: 600_000, stepTimeout: 600_000, warnAfter: 600_000 }
 const gated = Effect.map(Deferred.make(), (gate) => {
   const type = puppet("Gated", {
     wait: () => Effect.as(Deferred.await(gate), "ran"),
-    relay: (self) => Effect.zipRight(Deferred.await(gate), outcomeOf(call(type, `${self.id}'`, `wait ${large}`)))
+    relay: (self) => Effect.andThen(Deferred.await(gate), outcomeOf(call(type, `${self.id}'`, `wait ${large}`)))
   })
   return { type, open: Deferred.succeed(gate, undefined) }
 })
 
 /** Makes the calls, and leaves them time to arrive. */
 const flood = (node, type, ids, script = "wait") =>
-  Effect.zipLeft(
-    Effect.fork(node.run(together(ids, (id) => outcomeOf(call(type, id, `${script} ${large}`))))),
+  Effect.tap(
+    Effect.forkChild(node.run(together(ids, (id) => outcomeOf(call(type, id, `${script} ${large}`))))),
     Effect.sleep(100)
   )
 

@@ -4,7 +4,7 @@ import { DurableActors, Supervision } from "synod"
 import { describe, expect } from "vitest"
 import { call, deadLetters, message, notes, post, puppet, story, work } from "./stage.js"
 
-const resend = (node, { key }, options?) => node.run(Effect.merge(DurableActors.resend(key, options)))
+const resend = (node, { key }, options?) => node.run(Effect.catch(DurableActors.resend(key, options), Effect.succeed))
 const refusal = (pattern) => ({ reason: "Unsupported", detail: expect.stringMatching(pattern) })
 
 describe("a job and a migration", () => {
@@ -49,7 +49,7 @@ describe("a job and a migration", () => {
         expect([yield* deposits, yield* b.run(notes(Shop, "x"))]).toEqual([["5"], []])
         const [letter] = yield* b.run(deadLetters)
         expect([letter.needsForce, yield* resend(b, letter)]).toMatchObject([true, refusal(`${migrated}.*migrated`)])
-        yield* Effect.zipRight(resend(b, letter, { force: true }), Effect.sleep(700))
+        yield* Effect.andThen(resend(b, letter, { force: true }), Effect.sleep(700))
         world.isDown = false
         expect(yield* deposits).toEqual(["5", "500"])
         expect((yield* b.run(deadLetters)).filter(({ needsForce }) => needsForce)).toEqual([])
@@ -59,7 +59,7 @@ describe("a job and a migration", () => {
 
   story("force repeats each call once, also one that the migration has not changed", function*(stage) {
     const { b, deposits } = yield* deploy(stage, "Shop", { convert: (one) => one })
-    const [letter] = yield* Effect.zipRight(deposits, b.run(deadLetters))
+    const [letter] = yield* Effect.andThen(deposits, b.run(deadLetters))
     const refused = yield* resend(b, letter)
     yield* Effect.all([resend(b, letter, { force: true }), deposits, b.stop, b.restart()])
     expect([yield* deposits, refused]).toMatchObject([["5", "5"], refusal(/Bank.*takes effect again/)])
@@ -67,7 +67,7 @@ describe("a job and a migration", () => {
 
   story("onWake does not start such a job again", function*(stage) {
     const { b, deposits, Shop } = yield* deploy(stage, "Bank", { onWake: () => message("start") })
-    yield* Effect.zipRight(deposits, b.run(notes(Shop, "x")))
+    yield* Effect.andThen(deposits, b.run(notes(Shop, "x")))
     expect([yield* deposits, yield* b.run(deadLetters)]).toMatchObject([["5"], [{ needsForce: true }]])
   })
 
@@ -86,7 +86,7 @@ describe("a dead letter after keyLifetime", () => {
       {
         send: (self) => self.send(Shop, "y", message("pay")),
         repeat: (self) => self.remind("r", { every: 30_000 }, message("pay")),
-        pay: () => Effect.zipRight(Effect.orDie(call(Shop, "bank", world.call)), Effect.die("down"))
+        pay: () => Effect.andThen(Effect.orDie(call(Shop, "bank", world.call)), Effect.die("down"))
       },
       { order: "relaxed", supervision: Supervision.resume }
     )
@@ -116,7 +116,7 @@ describe("a dead letter after keyLifetime", () => {
         pay: () =>
           ++attempts > 1
             ? Effect.die("down")
-            : Effect.zipRight(Effect.orDie(call(Shop, "bank", "note 5")), Effect.never)
+            : Effect.andThen(Effect.orDie(call(Shop, "bank", "note 5")), Effect.never)
       },
       { order: "relaxed", supervision: Supervision.resume }
     )
@@ -192,7 +192,7 @@ describe("a retry without force pays once", () => {
     for (const moves of [false, true]) {
       story(`if it waits until its keys have expired: ${words}, moves: ${moves}`, function*(stage) {
         const { move, outcome, retry, run, Shop } = yield* begin(stage, words, short)
-        yield* Effect.fork(Effect.ignore(run(post(Shop, "x", words === "job" ? "busy" : "slow"))))
+        yield* Effect.forkChild(Effect.ignore(run(post(Shop, "x", words === "job" ? "busy" : "slow"))))
         expect(yield* Effect.delay(retry, 500)).toBe(true)
         if (moves) yield* move(short, 10_000)
         const result = yield* Effect.delay(outcome, 15_000)

@@ -36,7 +36,7 @@ story("a repetition never runs after its answer has expired", function*({ host, 
 
 story("a transaction is not repeated after its answers have expired", function*({ host }) {
   const a = yield* host("a", [Bank], slow)
-  yield* Effect.zipRight(a.run(transfer("note paid", { key: "k" })), twoDays)
+  yield* Effect.andThen(a.run(transfer("note paid", { key: "k" })), twoDays)
   const again = (words) => a.run(outcomeOf(transfer(words, { key: "k" })))
   expect([yield* again("note paid"), yield* again("note other")]).toEqual(["AnswerExpired", "KeyReused"])
   expect(yield* a.run(notes(Bank, "x"))).toEqual(["paid"])
@@ -51,7 +51,7 @@ for (const way of ["directly", "through another actor"]) {
       const Relay = puppet("Relay", { pay: () => pay })
       const payment = way === "directly" ? pay : Effect.orDie(call(Relay, "x", "pay"))
       const Shop = puppet("Shop", {
-        buy: () => Effect.zipRight(payment, ++runs === 1 ? Effect.die("later") : Effect.succeed("sold"))
+        buy: () => Effect.andThen(payment, ++runs === 1 ? Effect.die("later") : Effect.succeed("sold"))
       })
       const a = yield* host("a", [Bank, Relay, Shop], slow)
       const buy = a.run(outcomeOf(call(Shop, "x", "buy", { key: "order" })))
@@ -68,7 +68,7 @@ for (const way of ["directly", "through another actor"]) {
 story("the payment of a call that is never repeated shrinks to a mark, which a purge removes", function*(stage) {
   const outcomes = []
   const pay = Effect.map(outcomeOf(call(Bank, "x", "note paid")), (outcome) => outcomes.push(outcome))
-  const Shop = puppet("Shop", { buy: () => Effect.zipRight(pay, Effect.die("later")) })
+  const Shop = puppet("Shop", { buy: () => Effect.andThen(pay, Effect.die("later")) })
   const a = yield* stage.host("a", [Bank, Shop], slow)
   const buy = (host) => host.run(outcomeOf(call(Shop, "x", "buy", { key: "order" })))
   yield* Effect.all([buy(a), twoDays, a.stop, stage.restore])
@@ -90,7 +90,7 @@ story("a key that Synod has generated leaves no mark", function*({ host, keys })
 
 story("no key leaves a mark under a keyLifetime that the user has set", function*({ host, keys }) {
   const a = yield* host("a", [Bank], { ...slow, keyLifetime: "24 hours" })
-  yield* Effect.zipRight(a.run(call(Bank, "x", "note paid", { key: "k" })), twoDays)
+  yield* Effect.andThen(a.run(call(Bank, "x", "note paid", { key: "k" })), twoDays)
   expect(yield* keys("keys")).toEqual([])
 })
 

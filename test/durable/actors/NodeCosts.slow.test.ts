@@ -6,13 +6,14 @@ import { Context, Effect, Layer } from "effect"
 import { ActorStore, DurableActors, Network, Raft, Storage } from "synod"
 import { Writer } from "synod/network/codec/bytes"
 import { expect, vi } from "vitest"
+import * as OldLayer from "../../old/Layer.js"
 import { it } from "../../simulated.js"
 import { Account, ask, Balance, Deposit, tell, Transfer } from "./bank.js"
 import { range } from "./stage.js"
 
 /** Calls that do not overlap share no sync, so each frame of the journal is one. */
 const countingSyncs = (counts) =>
-  Layer.map(Storage.layerMemory, (context) => {
+  OldLayer.map(Storage.layerMemory, (context) => {
     const storage = Context.get(context, Storage.Storage)
     const open = (options) =>
       Effect.map(storage.open(options), (journal) => ({
@@ -49,10 +50,10 @@ it.sim(
       for (const id of ["ann", "bob"]) yield* tell(Account, id, new Deposit({ amount: 1_000 }))
       const costs = {}
       for (const [name, call] of Object.entries(calls)) {
-        yield* Effect.zipRight(call("first"), Effect.sleep(3_000))
+        yield* Effect.andThen(call("first"), Effect.sleep(3_000))
         counts.syncs = 0
         finish.mockClear()
-        for (const i of range(repetitions)) yield* Effect.zipRight(call(i), Effect.sleep(20))
+        for (const i of range(repetitions)) yield* Effect.andThen(call(i), Effect.sleep(20))
         const [syncs, encodings] = [counts.syncs, finish.mock.calls.length].map((count) => count / repetitions)
         costs[name] = { syncs: Math.round(syncs), encodings: Math.round(encodings) }
       }

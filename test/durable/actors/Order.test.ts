@@ -42,7 +42,7 @@ story("each call of a handler waits until the earlier steps of its actor are dur
   const node = yield* host("a", [Relay])
   yield* node.run(call(Relay, "from", "forward"))
   commitMillis = 1_000
-  for (const words of ["note unconfirmed", "forward"]) yield* Effect.fork(node.run(call(Relay, "from", words)))
+  for (const words of ["note unconfirmed", "forward"]) yield* Effect.forkChild(node.run(call(Relay, "from", words)))
   yield* Effect.sleep(500)
   expect(arrivals).toBe(1)
   yield* Effect.sleep(5_000)
@@ -55,7 +55,7 @@ story("a job that succeeds while its cancellation is committed frees its place",
     "Worker",
     {
       start: (self, script) => self.run(work(`${script} done`), { name: script }),
-      wait: () => Effect.zipRight(Deferred.await(isCancelled), Effect.sleep(1)),
+      wait: () => Effect.andThen(Deferred.await(isCancelled), Effect.sleep(1)),
       cancel: (self) => Effect.as(Deferred.succeed(isCancelled, undefined), self.cancelJob("wait"))
     },
     { jobOptions: { Work: { concurrency: 1 } } }
@@ -71,7 +71,7 @@ story("a node takes no answer to a call of its earlier start", function*({ calle
   const Slow = puppet("Slow", { slow: (_, text) => Effect.delay(Effect.succeed(text), "2 seconds") })
   yield* host("a", [Slow])
   const b = yield* caller("b", [Slow])
-  yield* Effect.fork(Effect.exit(b.run(call(Slow, "x", "slow first"))))
+  yield* Effect.forkChild(Effect.exit(b.run(call(Slow, "x", "slow first"))))
   yield* Effect.delay(b.kill, 200)
   const again = yield* caller(b, [Slow])
   expect(yield* again.run(call(Slow, "x", "slow second"))).toBe("second")

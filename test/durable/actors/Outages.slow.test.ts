@@ -36,7 +36,7 @@ withOutage("a key that is made after failed commits is no older at the next owne
   const a = yield* host("a", [Shop], { keyLifetime: 20_000, lostAfter: 10_000 })
   const pay = (key) => a.run(call(Shop, "x", `note ${key}`, { key }))
   const fail = (name, millis) => Effect.suspend(() => (outage.isDown = name, Effect.sleep(millis)))
-  yield* Effect.all([pay("earlier"), fail("coordinate", 12_000), Effect.fork(Effect.delay(pay("stuck"), 1))])
+  yield* Effect.all([pay("earlier"), fail("coordinate", 12_000), Effect.forkChild(Effect.delay(pay("stuck"), 1))])
   yield* Effect.all([fail("commit", 3_000), fail(false, 1_000), pay("k"), a.restart(), Effect.sleep(18_000), pay("k")])
   expect(yield* a.run(notes(Shop, "x"))).toEqual(["earlier", "stuck", "k"])
 })
@@ -65,7 +65,7 @@ withOutage("an actor does not run far ahead of its commits", function*({ host },
     grow: () => ++steps === 1 ? (outage.isDown = true, "x".repeat(200_000)) : "x"
   })
   const a = yield* host("a", [Shop])
-  yield* Effect.zipRight(a.run(call(Shop, "x", "flood")), Effect.sleep(1_000))
+  yield* Effect.andThen(a.run(call(Shop, "x", "flood")), Effect.sleep(1_000))
   expect(steps).toBeLessThan(10)
   outage.isDown = false
   expect(yield* Effect.delay(a.run(notes(Shop, "large")), 2_000)).toHaveLength(60)
@@ -74,8 +74,10 @@ withOutage("an actor does not run far ahead of its commits", function*({ host },
 story("an orderly stop is no reason for a warning at the other nodes", function*({ caller, host, logged }) {
   const Shop = puppet("Shop")
   const [a, c] = [yield* host("a", [Shop]), yield* caller("c", [Shop])]
-  yield* Effect.zipRight(host("b", [Shop]), Effect.sleep(2_000))
-  const calls = yield* Effect.fork(c.run(together(range(100), (n) => Effect.delay(call(Shop, `${n}`, "pass"), 10 * n))))
+  yield* Effect.andThen(host("b", [Shop]), Effect.sleep(2_000))
+  const calls = yield* Effect.forkChild(
+    c.run(together(range(100), (n) => Effect.delay(call(Shop, `${n}`, "pass"), 10 * n)))
+  )
   yield* Effect.all([a.stop, Fiber.join(calls)])
   expect(logged(/cannot be reached/)).toEqual([])
 })
@@ -97,15 +99,15 @@ withOutage("answers and events of another release wait for the store", function*
   const Later = puppet("Shop", {}, { removed: ["Bonus"] })
   const [a, c] = [yield* host("a", [Shop]), yield* caller("c", [Later])]
   // the host learns the Schemas of the caller, which has no answer to read yet
-  yield* Effect.zipRight(a.run(call(Shop, "x", "pay")), c.run(post(Later, "x", "pass")))
+  yield* Effect.andThen(a.run(call(Shop, "x", "pay")), c.run(post(Later, "x", "pass")))
   const events = Stream.flatMap(
     Stream.fromEffect(DurableActor.ref(Later, "x")),
     (ref) => DurableActor.events(ref, { after: 1 })
   )
-  const event = yield* Effect.fork(c.run(Stream.runHead(events)))
+  const event = yield* Effect.forkChild(c.run(Stream.runHead(events)))
   yield* Effect.sleep(1_000)
   outage.isDown = "scan"
-  const answer = yield* Effect.fork(c.run(call(Later, "x", "pay", { timeout: 60_000 })))
+  const answer = yield* Effect.forkChild(c.run(call(Later, "x", "pay", { timeout: 60_000 })))
   expect(yield* c.run(outcomeOf(call(Later, "x", "pass", { timeout: 10_000 })))).toBe("Deadline")
   outage.isDown = false
   expect(yield* Fiber.join(answer)).toBe("paid")

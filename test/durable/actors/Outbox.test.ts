@@ -1,4 +1,4 @@
-import { Effect, Either, Layer } from "effect"
+import { Effect, Latch, Layer, Result } from "effect"
 import { ActorStore, DurableActors } from "synod"
 import { partitionOf } from "synod/durable/actors/internal/rows/rowKeys"
 import { Nodes } from "synod/testing"
@@ -33,23 +33,23 @@ describe("a node with too many unfinished", () => {
       `${kind} refuses further ones, also after a restart, and puts off reminders until they have ended`,
       { seeds: 1 },
       Effect.gen(function*() {
-        const latch = yield* Effect.makeLatch()
+        const latch = yield* Latch.make()
         const Worker = worker(latch.await)
         const { node, perform } = yield* begin(Worker, latch, { maxOutboxBytes: 3_000, lostAfter: 25_000 })
         yield* perform("plan")
-        const results = yield* Effect.forEach([..."abcdefghijkl"], (id) => Effect.either(perform(what, id)), {
+        const results = yield* Effect.forEach([..."abcdefghijkl"], (id) => Effect.result(perform(what, id)), {
           concurrency: 12
         })
-        const accepted = results.filter(Either.isRight).length
+        const accepted = results.filter(Result.isSuccess).length
         expect(accepted).toBeGreaterThan(2)
         expect(accepted).toBeLessThan(7)
-        yield* Effect.zipRight(node.stop, node.restart())
+        yield* Effect.andThen(node.stop, node.restart())
         yield* Effect.sleep(70_000)
         expect(yield* Effect.flip(perform(what))).toMatchObject({
           reason: "OutboxFull",
           detail: expect.stringMatching(/maxOutboxBytes/)
         })
-        yield* Effect.zipRight(latch.open, Effect.sleep(10_000))
+        yield* Effect.andThen(latch.open, Effect.sleep(10_000))
         expect(yield* node.run(ask(Worker, "x", new Read()))).toEqual(["planned"])
         expect(yield* node.run(all(DurableActors.deadLetters))).toEqual([])
         expect(yield* node.run(ask(Account, "ann", new Balance()))).toBe(kind === "sends" ? accepted : 0)
@@ -63,7 +63,7 @@ describe("a call from an actor stays behind its earlier sends", () => {
     "in a handler and in a job, although a full mailbox has declined them",
     { seeds: scaled(2, 3) },
     Effect.gen(function*() {
-      const latch = yield* Effect.makeLatch()
+      const latch = yield* Latch.make()
       const Worker = worker(Effect.retry(ask(Account, "ann", new Balance()), { times: 3 }))
       const { node, perform } = yield* begin(Worker, latch, { mailboxCapacity: 2 })
       for (const verb of ["pay", "pay", "pay", "pay", "check"]) yield* perform(`${verb} ann`)
@@ -78,18 +78,18 @@ describe("a call from an actor stays behind its earlier sends", () => {
     "until its deadline",
     { seeds: 1 },
     Effect.gen(function*() {
-      const latch = yield* Effect.makeLatch()
+      const latch = yield* Latch.make()
       const call = Effect.map(Effect.flip(ask(Account, "ann", new Balance(), { timeout: 500 })), ({ reason }) => reason)
       const Worker = worker(call)
       const { node, perform } = yield* begin(Worker, latch)
-      yield* Effect.zipRight(perform("check ann"), Effect.sleep(1_500))
+      yield* Effect.andThen(perform("check ann"), Effect.sleep(1_500))
       expect(yield* node.run(ask(Worker, "x", new Read()))).toEqual(["Unreachable"])
     })
   )
 })
 
 story("sends that found a mailbox full follow each other without a further wait", function*({ host }) {
-  const latch = yield* Effect.makeLatch()
+  const latch = yield* Latch.make()
   const texts = range(40).map(String)
   const Shop = puppet("Shop", {
     wait: () => latch.await,
@@ -120,7 +120,7 @@ story(
 // the partitions of a commit get their verdicts in order, so one of the two directions has the answer first
 for (const [from, to] of [["ann", "bob"], ["bob", "ann"]]) {
   story(`a send of ${from} ends once if its answer comes in the commit that opens its next epoch`, function*({ host }) {
-    const latch = yield* Effect.makeLatch()
+    const latch = yield* Latch.make()
     const Post = puppet("Post", {
       send: (self) => self.send(Post, to, message("wait")),
       wait: () => Effect.as(latch.await, "arrived")
@@ -131,7 +131,7 @@ for (const [from, to] of [["ann", "bob"], ["bob", "ann"]]) {
     yield* Effect.sleep(10)
     const canCommit = vi.spyOn(driver.link, "canCommit", "get").mockReturnValue(false)
     yield* node.run(Effect.sync(() => driver.abort(partitionOf(`Post/${from}`, 16))))
-    yield* Effect.zipRight(latch.open, Effect.sleep(150))
+    yield* Effect.andThen(latch.open, Effect.sleep(150))
     canCommit.mockRestore()
     yield* Effect.sleep(2_000)
     expect([yield* node.run(notes(Post, to)), figures().outboxBytes]).toEqual([["arrived"], 0])

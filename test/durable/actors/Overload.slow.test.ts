@@ -41,7 +41,7 @@ story("a call that is refused as late learns what holds the mailbox", function*(
   )
   const a = yield* host("a", [Shop])
   yield* a.run(call(Shop, "x", "begin"))
-  yield* Effect.fork(a.run(call(Shop, "hanging", "hang")))
+  yield* Effect.forkChild(a.run(call(Shop, "hanging", "hang")))
   yield* Effect.sleep(1_000)
   const refusalAt = (id) => a.run(Effect.flip(call(Shop, id, "pass", { timeout: 5_000 })))
   expect((yield* refusalAt("hanging")).detail).toMatch(/, and the step of Ask at Shop "hanging" has lasted [\d.]+ s$/)
@@ -51,7 +51,7 @@ story("a call that is refused as late learns what holds the mailbox", function*(
 story("an ask whose deadline passes in the mailbox never runs, and its key stays unused", function*({ host }) {
   const Slow = slow()
   const a = yield* host("a", [Slow])
-  const long = yield* Effect.fork(a.run(call(Slow, "x", "take 5000")))
+  const long = yield* Effect.forkChild(a.run(call(Slow, "x", "take 5000")))
   const late = outcomeOf(call(Slow, "x", "note late", { timeout: 1_000, key: "k" }))
   expect(["Overloaded", "Deadline"]).toContain(yield* Effect.delay(a.run(late), 100))
   yield* Fiber.join(long)
@@ -62,7 +62,7 @@ story("an ask whose deadline passes in the mailbox never runs, and its key stays
 story("asks that have expired behind a hung handler leave room in the mailbox", function*({ host }) {
   const Slow = slow()
   const a = yield* host("a", [Slow], { mailboxCapacity: 5 })
-  yield* Effect.fork(a.run(call(Slow, "x", "take 5000")))
+  yield* Effect.forkChild(a.run(call(Slow, "x", "take 5000")))
   yield* Effect.sleep(100)
   yield* a.run(together(range(5), () => outcomeOf(call(Slow, "x", "note late", { timeout: 500 }))))
   expect(yield* Effect.delay(a.run(call(Slow, "x", "note patient")), 1_000)).toBe("patient")
@@ -87,7 +87,7 @@ story("an actor that has been idle after slow steps accepts a burst", function*(
 story("the calls to a hung actor leave a part of maxCalls to other actors", function*({ host }) {
   const Slow = slow()
   const a = yield* host("a", [Slow], { maxCalls: 50 })
-  yield* Effect.replicateEffect(Effect.fork(a.run(outcomeOf(call(Slow, "hung", "hang")))), 60)
+  yield* Effect.replicateEffect(Effect.forkChild(a.run(outcomeOf(call(Slow, "hung", "hang")))), 60)
   const { detail } = yield* Effect.delay(Effect.flip(a.run(call(Slow, "hung", "hang"))), 100)
   expect(detail).toMatch(/calls wait for Slow.hung \(maxCalls\)/)
   expect(yield* a.run(call(Slow, "healthy", "note served"))).toBe("served")
@@ -96,7 +96,7 @@ story("the calls to a hung actor leave a part of maxCalls to other actors", func
 story("a call that has never begun is refused before its deadline", function*({ host }) {
   const Slow = slow()
   const a = yield* host("a", [Slow])
-  yield* Effect.fork(a.run(call(Slow, "x", "hang")))
+  yield* Effect.forkChild(a.run(call(Slow, "x", "hang")))
   const late = (n) => Effect.delay(outcomeOf(call(Slow, "x", "pass", { timeout: 2_000 })), 100 + 70 * n)
   expect(yield* a.run(together(range(10), late))).toEqual(Array(10).fill("Overloaded"))
 })

@@ -1,4 +1,4 @@
-import { Effect, Fiber, Layer } from "effect"
+import { Effect, Fiber, Latch, Layer } from "effect"
 import { ActorStore, DurableActors } from "synod"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
@@ -12,12 +12,12 @@ it.sim(
   { seeds: 2 },
   Effect.gen(function*() {
     const cluster = yield* Nodes.make()
-    const views = yield* Effect.makeLatch(true)
+    const views = yield* Latch.make(true)
     const heldBack = Layer.effect(
       ActorStore.ActorStore,
       Effect.map(ActorStore.ActorStore, (store) => ({
         ...store,
-        coordinate: (writes, claims) => Effect.zipLeft(store.coordinate(writes, claims), views.await)
+        coordinate: (writes, claims) => Effect.tap(store.coordinate(writes, claims), views.await)
       }))
     )
     yield* cluster.start("store", database())
@@ -26,13 +26,13 @@ it.sim(
       DurableActors.layer([Account]).pipe(Layer.provide(heldBack), Layer.provide(remote("a")))
     )
     yield* a.run(deposit)
-    yield* Effect.zipRight(views.close, Effect.sleep(1_000))
+    yield* Effect.andThen(views.close, Effect.sleep(1_000))
     yield* a.pause
     const b = yield* cluster.start("b", host("b", [Account]))
     // a call that b made before its claim would reach a, and bring it up to date
     yield* Effect.delay(b.run(deposit), 6_000)
     yield* a.resume
-    const read = yield* Effect.fork(a.run(balance))
+    const read = yield* Effect.forkChild(a.run(balance))
     yield* Effect.delay(views.open, 1_000)
     expect(yield* Fiber.join(read)).toBe(2)
   })

@@ -69,7 +69,7 @@ const withBank = (name, body) => {
   }
   story(name, function*(stage) {
     const former = uses.a = uses.b = uses.c = yield* serverOf({ store: "bank", number: 1 })
-    const start = (node) => Effect.zipLeft(stage.host(node, [Account]), Effect.sleep(1_000))
+    const start = (node) => Effect.tap(stage.host(node, [Account]), Effect.sleep(1_000))
     const [a, b] = yield* Effect.forEach(["a", "b"], start)
     yield* a.run(together(ids, (id) => tell(Account, id, new Deposit({ amount: 100 }))))
     expect(yield* Effect.delay(balances(b), 1_000)).toEqual(all(100))
@@ -180,7 +180,7 @@ describe("after a promotion", () => {
     uses.c = yield* former.promote()
     const c = yield* Effect.delay(host("c", [Account]), 4_000)
     expect(yield* withdrawAll(c)).toEqual(all(0))
-    yield* Effect.zipRight(c.kill, Effect.sleep(15_000))
+    yield* Effect.andThen(c.kill, Effect.sleep(15_000))
     former.restart()
     const commits = []
     uses.a = uses.b = { ...former, commit: (batches) => (commits.push(batches), former.commit(batches)) }

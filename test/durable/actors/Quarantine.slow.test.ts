@@ -9,7 +9,7 @@ const begin = function*({ host, keys }, options = {}) {
   const deaths = yield* Queue.unbounded()
   const counts = { deaths: 0 }
   const Shop = puppet("Shop", {
-    poison: () => Effect.zipRight(Queue.offer(deaths, counts.deaths++), Effect.never),
+    poison: () => Effect.andThen(Queue.offer(deaths, counts.deaths++), Effect.never),
     slow: (_, text) => Effect.as(Effect.sleep(300), text),
     long: (_, text) => Effect.as(Effect.sleep(2_000), text),
     repeat: (self, words) => self.remind("r", { every: 2_000 }, message(words)),
@@ -18,7 +18,7 @@ const begin = function*({ host, keys }, options = {}) {
     job: (self, words) => self.run(work(words))
   })
   const a = yield* host("a", [Shop], { lostAfter: 1_000, ...options })
-  yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(deaths), a.restart())))
+  yield* Effect.forkChild(Effect.forever(Effect.andThen(Queue.take(deaths), a.restart())))
   const marks = Effect.map(keys("counters"), (all) => all.filter((key) => key.startsWith("~suspect/")))
   return { a, counts, marks, Shop }
 }
@@ -31,7 +31,7 @@ for (const kind of ["send", "reminder", "job"]) {
     const { Shop, a, counts, marks } = yield* begin(stage)
     const innocents = ["send", "reminder", "job"].flatMap((kind) => range(3).map((n) => [kind, `${kind} ${n}`]))
     yield* a.run(together(innocents, ([kind, id]) => call(Shop, id, `${kind} slow done`)))
-    yield* Effect.zipRight(outcomeOf(a.run(call(Shop, "bad", `${kind} poison`))), Effect.sleep(30_000))
+    yield* Effect.andThen(outcomeOf(a.run(call(Shop, "bad", `${kind} poison`))), Effect.sleep(30_000))
     expect(yield* a.run(deadLetters)).toMatchObject([{ id: targetOf(kind, "bad"), cause: quarantined }])
     // a loss beside another suspected job does not count
     expect(kind === "job" ? [5, 6] : [5]).toContain(counts.deaths)
@@ -48,12 +48,12 @@ story("an onWake that ends its process no longer runs, and other actors serve", 
     "Shop",
     {
       wake: ({ id }) =>
-        id === "bad" ? Effect.delay(Effect.zipRight(Queue.offer(deaths, count++), Effect.never), 50) : "awake"
+        id === "bad" ? Effect.delay(Effect.andThen(Queue.offer(deaths, count++), Effect.never), 50) : "awake"
     },
     { singletons: ["bad"], onWake: () => message("wake") }
   )
   const a = yield* stage.host("a", [Shop], { lostAfter: 1_000 })
-  yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(deaths), a.restart())))
+  yield* Effect.forkChild(Effect.forever(Effect.andThen(Queue.take(deaths), a.restart())))
   yield* Effect.sleep(20_000)
   expect(yield* Effect.flip(a.run(notes(Shop, "bad")))).toMatchObject({ reason: "Unsupported", detail: quarantined })
   expect(yield* a.run(notes(Shop, "good"))).toEqual(["awake"])
@@ -62,7 +62,7 @@ story("an onWake that ends its process no longer runs, and other actors serve", 
 
 story("a repeated reminder that ends its process does so only at its first time", function*(stage) {
   const { Shop, a, counts } = yield* begin(stage)
-  yield* Effect.zipRight(a.run(call(Shop, "bad", "repeat poison")), Effect.sleep(30_000))
+  yield* Effect.andThen(a.run(call(Shop, "bad", "repeat poison")), Effect.sleep(30_000))
   expect(counts.deaths).toBe(5)
   expect(yield* a.run(deadLetters)).toMatchObject([{ count: 1, cause: quarantined }])
 })
@@ -82,7 +82,7 @@ story("a call that ends its host is refused like any poison, and a job beside it
 
 story("the log names a suspect before it is quarantined", function*(stage) {
   const { Shop, a } = yield* begin(stage)
-  yield* Effect.zipRight(outcomeOf(a.run(call(Shop, "bad", "job poison"))), Effect.sleep(10_000))
+  yield* Effect.andThen(outcomeOf(a.run(call(Shop, "bad", "job poison"))), Effect.sleep(10_000))
   const [first] = stage.logged(/Shop "bad"/)
   expect(first).toMatch(/the job Work of Shop "bad" was running when its host was lost/)
 })
@@ -104,13 +104,13 @@ for (const [kind, hasLoaded] of [["send", true], ["reminder", true], ["job", tru
     ...store,
     // the table of jobs is read only by the load of a partition
     scan: (ranges) =>
-      Effect.zipRight(!hasLoaded && ranges.at(-1).table === "jobs" ? released : Effect.void, store.scan(ranges))
+      Effect.andThen(!hasLoaded && ranges.at(-1).table === "jobs" ? released : Effect.void, store.scan(ranges))
   })
   story(`a poison ${kind} is quarantined although each takeover hands its partition on ${when}`, function*({ host }) {
     const deaths = yield* Queue.unbounded()
     let count = 0
     const Shop = puppet("Shop", {
-      poison: () => Effect.zipRight(Queue.offer(deaths, count++), Effect.never),
+      poison: () => Effect.andThen(Queue.offer(deaths, count++), Effect.never),
       send: (self) => self.send(Shop, "x", message("poison")),
       reminder: (self) => self.remind("r", { after: 100 }, message("poison")),
       job: (self) => self.run(work("poison"))
@@ -128,8 +128,8 @@ for (const [kind, hasLoaded] of [["send", true], ["reminder", true], ["job", tru
       isHeld = false
       yield* a.restart()
     })
-    yield* Effect.fork(Effect.replicateEffect(Effect.zipRight(Queue.take(deaths), takeOverAndHandOn), 6))
-    yield* Effect.zipRight(outcomeOf(a.run(call(Shop, "x", kind))), Effect.sleep(20_000))
+    yield* Effect.forkChild(Effect.replicateEffect(Effect.andThen(Queue.take(deaths), takeOverAndHandOn), 6))
+    yield* Effect.andThen(outcomeOf(a.run(call(Shop, "x", kind))), Effect.sleep(20_000))
     expect(count).toBe(5)
     expect(yield* a.run(deadLetters)).toMatchObject([{ cause: quarantined }])
   }, { partitions: 1, wrap })
@@ -208,7 +208,7 @@ describe("an innocent message", () => {
   story("that runs for long outlives the deaths that another one causes", function*(stage) {
     const { Shop, a } = yield* begin(stage)
     yield* a.run(call(Shop, "long", "job hang"))
-    yield* Effect.zipRight(outcomeOf(a.run(call(Shop, "bad", "job poison"))), Effect.sleep(120_000))
+    yield* Effect.andThen(outcomeOf(a.run(call(Shop, "bad", "job poison"))), Effect.sleep(120_000))
     expect(yield* a.run(deadLetters)).toMatchObject([{ id: "bad" }])
   })
 })

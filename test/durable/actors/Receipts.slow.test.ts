@@ -94,9 +94,9 @@ function* loseAnswer(stage, faults, request = (id) => now.add(id, 1, keyed), lay
   const [a, b] = [yield* stage.start("a", now.layer), yield* stage.start("b", layer)]
   const id = yield* walletOfA(stage)
   faults.onMessage = (_, one) => one._tag === "Answer" ? undefined : one
-  const asking = yield* Effect.fork(Effect.catchAll(b.run(request(id)), ({ _tag }) => Effect.succeed(_tag)))
+  const asking = yield* Effect.forkChild(Effect.catch(b.run(request(id)), ({ _tag }) => Effect.succeed(_tag)))
   expect(yield* Effect.delay(stage.keys("keys"), 8_000)).toHaveLength(1)
-  const restart = (next) => Effect.andThen(Effect.zipRight(a.kill, stage.start(a, next.layer)), Effect.sleep(4_000))
+  const restart = (next) => Effect.andThen(Effect.andThen(a.kill, stage.start(a, next.layer)), Effect.sleep(4_000))
   const retryAt = (next, edit = (one) => one) =>
     Effect.gen(function*() {
       faults.onMessage = (_, one) => one._tag === "Call" ? undefined : one
@@ -127,7 +127,7 @@ describe("a retry at the next owner", () => {
 
   law("gets its answer behind a fence", function*(stage, faults) {
     const { a, id, outcome, retryAt } = yield* loseAnswer(stage, faults, (id) => now.ordered(id, "client.1"))
-    yield* Effect.zipRight(a.run(now.ordered(id, "client.2.fence")), retryAt(now))
+    yield* Effect.andThen(a.run(now.ordered(id, "client.2.fence")), retryAt(now))
     expect(yield* outcome).toBe(1)
   })
 
@@ -171,7 +171,7 @@ describe("a retry at the next owner", () => {
 
   law("is not refused after a purge, but a new call with its key is", function*(stage, faults) {
     const { a, b, id, outcome, retryAt } = yield* loseAnswer(stage, faults)
-    yield* Effect.zipRight(a.run(now.purge(id)), retryAt(now))
+    yield* Effect.andThen(a.run(now.purge(id)), retryAt(now))
     expect(yield* outcome).toBe("OutcomeUnknown")
     expect(yield* Effect.flip(b.run(now.add(id, 1, keyed)))).toMatchObject({ reason: "KeyReused" })
   })

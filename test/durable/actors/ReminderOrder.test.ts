@@ -27,7 +27,7 @@ story("a commit that takes longer than two delays does not swap their reminders"
       Effect.suspend(() => {
         if (!isSlow) return store.commit(batches)
         isSlow = false
-        return Effect.zipLeft(Effect.delay(store.commit(batches), 400), Effect.sleep(400))
+        return Effect.tap(Effect.delay(store.commit(batches), 400), Effect.sleep(400))
       })
   })
 })

@@ -134,7 +134,7 @@ for (const way of ["reminder", "result"]) {
       const a = yield* host("a", [Seat])
       const stuck = a.run(Effect.map(DurableActors.DurableActors, (node) => node.report().stuck.length))
       yield* Effect.all([a.run(post(Seat, "x", way)), Effect.sleep(10_000)])
-      expect(yield* Effect.all([stuck, Effect.zipRight(a.run(operate("pause", Seat)), stuck)])).toEqual([1, 0])
+      expect(yield* Effect.all([stuck, Effect.andThen(a.run(operate("pause", Seat)), stuck)])).toEqual([1, 0])
     }, crashes)
 
     let isFull = false
@@ -371,7 +371,7 @@ story("reminders that hang again and again leave most of the time to callers", f
     plan: (self) => range(5).forEach((i) => self.remind(`${i}`, { after: 100 }, message("hang")))
   })
   const a = yield* host("a", [Slow], { stepTimeout: 2_000 })
-  yield* Effect.zipRight(a.run(call(Slow, "x", "plan")), Effect.sleep(11_000))
+  yield* Effect.andThen(a.run(call(Slow, "x", "plan")), Effect.sleep(11_000))
   const probe = Effect.delay(Effect.isSuccess(a.run(call(Slow, "x", "pass", { timeout: 200 }))), 300)
   const served = (yield* Effect.replicateEffect(probe, 80)).filter(Boolean)
   expect(served.length).toBeGreaterThan(50)

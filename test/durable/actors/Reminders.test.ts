@@ -1,5 +1,6 @@
 import { it } from "@effect/vitest"
-import { Clock, Effect, Stream, TestClock } from "effect"
+import { Clock, Effect, Stream } from "effect"
+import { TestClock } from "effect/testing"
 import { DurableActor, DurableActors, Supervision } from "synod"
 import { describe, expect } from "vitest"
 import { alone } from "./bank.js"
@@ -23,7 +24,7 @@ describe("a repeated reminder that onWake sets", () => {
       { onWake: () => message("wake") }
     )
     const a = yield* host("a", [Shop], { sleepAfter: 500 })
-    yield* Effect.replicateEffect(Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(1_900)), 6)
+    yield* Effect.replicateEffect(Effect.andThen(a.run(notes(Shop, "x")), Effect.sleep(1_900)), 6)
     expect(wakes).toBeGreaterThanOrEqual(6)
     return fired
   }
@@ -49,7 +50,7 @@ story("a single reminder that onWake sets fires when it wakes its actor", functi
     { onWake: () => message("wake") }
   )
   const a = yield* host("a", [Shop], { sleepAfter: 500 })
-  yield* Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(4_000))
+  yield* Effect.andThen(a.run(notes(Shop, "x")), Effect.sleep(4_000))
   expect(fired).toBe(1)
 })
 
@@ -64,7 +65,7 @@ describe("an onWake that throws is a defect of a stored actor", () => {
         { onWake: () => isBroken ? JSON.parse("{") : message("pass") }
       )
       const a = yield* host("a", [Shop], { sleepAfter: 100 })
-      yield* Effect.zipRight(a.run(call(Shop, "x", "plan")), Effect.sleep(3_000))
+      yield* Effect.andThen(a.run(call(Shop, "x", "plan")), Effect.sleep(3_000))
       expect(defects).toEqual([])
       isBroken = true
       yield* waker === "a call" ? a.run(Effect.flip(call(Shop, "x", "pass", { timeout: 500 }))) : Effect.sleep(3_000)
@@ -125,7 +126,7 @@ describe("the events of a deleted actor", () => {
       { onWake: () => message("wake") }
     )
     const a = yield* host("a", [Waking], { lostAfter: 10_000, sleepAfter: 5_000 })
-    yield* Effect.zipRight(a.run(call(Waking, "x", "end")), Effect.sleep(70_000))
+    yield* Effect.andThen(a.run(call(Waking, "x", "end")), Effect.sleep(70_000))
     expect([yield* keys("events"), yield* keys("reminders")]).toEqual([[], []])
   })
 
@@ -151,13 +152,13 @@ describe("the events of a deleted actor", () => {
 it.effect("an idle node rests, so a reminder of seven days fires with one adjustment of a TestClock", () =>
   Effect.gen(function*() {
     let sleeps = 0
-    const clock = yield* Effect.clock
+    const clock = yield* Clock.Clock
     const { sleep } = clock
     Object.assign(clock, { sleep: (duration) => (sleeps++, sleep.call(clock, duration)) })
     const Shop = puppet("Shop", { plan: (self) => self.remind("r", { after: "7 days" }, message("note fired")) })
     yield* Effect.provide(
       Effect.gen(function*() {
-        yield* Effect.zipRight(DurableActors.ready, call(Shop, "x", "plan"))
+        yield* Effect.andThen(DurableActors.ready, call(Shop, "x", "plan"))
         yield* TestClock.adjust("7 days")
         yield* TestClock.adjust("1 second")
         expect(yield* notes(Shop, "x")).toEqual(["fired"])

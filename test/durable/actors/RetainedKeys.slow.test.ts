@@ -64,7 +64,7 @@ story("the host of the called actor has a shorter keyLifetime", function*({ host
   const world = { isDown: true, bank: "" }
   const Shop = shopOf(world, { supervision: Supervision.resume })
   const a = yield* host("a", [Shop], { keyLifetime: 100_000 })
-  yield* Effect.zipRight(host("b", [Shop], { keyLifetime: 2_000 }), Effect.sleep(5_000))
+  yield* Effect.andThen(host("b", [Shop], { keyLifetime: 2_000 }), Effect.sleep(5_000))
   for (const i of range(8)) {
     world.bank = `bank ${i}`
     world.isDown = true

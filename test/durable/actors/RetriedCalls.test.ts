@@ -1,8 +1,8 @@
 /** An `Effect.retry` inside one attempt of some work never lets a call take effect twice. Other loops may repeat an equal call. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
-import * as RateLimiter from "@effect/experimental/RateLimiter"
-import { Workflow } from "@effect/workflow"
 import { Effect, Schedule, Schema } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import * as RateLimiter from "effect/persistence/RateLimiter"
+import { Workflow } from "effect/workflow"
 import { DurableActor } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorRateLimits from "synod/durable/ActorRateLimits"
@@ -38,10 +38,10 @@ const places = {
   }),
   "an item": (work) => {
     let trouble = ""
-    const take = (one) => one.take(() => Effect.catchAll(work, (error) => Effect.sync(() => trouble = error.detail)))
+    const take = (one) => one.take(() => Effect.catch(work, (error) => Effect.sync(() => trouble = error.detail)))
     return {
       actors: [ActorQueues.store()],
-      begin: Effect.flatMap(queue, (one) => Effect.zipRight(one.offer("x"), take(one))),
+      begin: Effect.flatMap(queue, (one) => Effect.andThen(one.offer("x"), take(one))),
       trouble: Effect.sync(() => trouble)
     }
   }
@@ -53,7 +53,7 @@ const failingIn = (...runs) => {
   return Effect.suspend(() => runs.includes(++count) ? Effect.fail("down") : Effect.void)
 }
 
-const retry = (effect) => Effect.retry(effect, Schedule.intersect(Schedule.spaced(10), Schedule.recurs(3)))
+const retry = (effect) => Effect.retry(effect, Schedule.max([Schedule.spaced(10), Schedule.recurs(3)]))
 const thrice = (effect) => Effect.repeat(effect, Schedule.recurs(2))
 const consume = Effect.flatMap(RateLimiter.RateLimiter, (one) => one.consume({ key: "k", limit: 9, window: 60_000 }))
 const Bank = puppet("Bank")
@@ -61,38 +61,38 @@ const debit = post(Bank, "x", "note debit")
 
 /** The work, the number of debits, and whether a further one is refused. */
 const cases = {
-  "a call before a failure is refused": [() => retry(Effect.zipRight(debit, failingIn(1))), 1, true],
+  "a call before a failure is refused": [() => retry(Effect.andThen(debit, failingIn(1))), 1, true],
   "so is a transaction": [
     () =>
       retry(
-        Effect.zipRight(DurableActor.transaction([DurableActor.part(Bank, "x", request("note debit"))]), failingIn(1))
+        Effect.andThen(DurableActor.transaction([DurableActor.part(Bank, "x", request("note debit"))]), failingIn(1))
       ),
     1,
     true
   ],
-  "so is a call in an inner retry": [() => retry(retry(Effect.zipRight(debit, failingIn(1)))), 1, true],
-  "so is a call in a repeat inside the retry": [() => retry(Effect.zipRight(thrice(debit), failingIn(1))), 3, true],
-  "so is a call on another fiber": [() => retry(Effect.zipRight(Effect.timeout(debit, 5_000), failingIn(1))), 1, true],
+  "so is a call in an inner retry": [() => retry(retry(Effect.andThen(debit, failingIn(1)))), 1, true],
+  "so is a call in a repeat inside the retry": [() => retry(Effect.andThen(thrice(debit), failingIn(1))), 3, true],
+  "so is a call on another fiber": [() => retry(Effect.andThen(Effect.timeout(debit, 5_000), failingIn(1))), 1, true],
   "so is a call that an earlier round has not reached": [
     () => retry(Effect.all([failingIn(1), debit, failingIn(1)])),
     1,
     true
   ],
   "a call with a key takes effect once": [
-    () => retry(Effect.zipRight(post(Bank, "x", "note debit", { key: "k" }), failingIn(1))),
+    () => retry(Effect.andThen(post(Bank, "x", "note debit", { key: "k" }), failingIn(1))),
     1,
     false
   ],
   "a read is repeated": [() => retry(Effect.all([call(Bank, "x", "pass"), failingIn(1), debit])), 1, false],
   "a rate limit is asked again": [() => retry(Effect.all([consume, failingIn(1), debit])), 1, false],
   "a repeat calls in each round": [() => thrice(debit), 3, false],
-  "a repeat of a retry calls in each round": [() => thrice(retry(Effect.zipRight(failingIn(2, 4), debit))), 3, false],
+  "a repeat of a retry calls in each round": [() => thrice(retry(Effect.andThen(failingIn(2, 4), debit))), 3, false],
   "the retry of each element calls once": [
-    () => retry(Effect.forEach(range(3), (i) => retry(Effect.zipRight(failingIn(i), debit)))),
+    () => retry(Effect.forEach(range(3), (i) => retry(Effect.andThen(failingIn(i), debit)))),
     3,
     false
   ],
-  "so do concurrent retries": [() => together(range(3), (i) => retry(Effect.zipRight(failingIn(i), debit))), 3, false]
+  "so do concurrent retries": [() => together(range(3), (i) => retry(Effect.andThen(failingIn(i), debit))), 3, false]
 }
 
 for (const [place, make] of Object.entries(places)) {
@@ -101,7 +101,7 @@ for (const [place, make] of Object.entries(places)) {
       story(name, function*({ host, step }) {
         const { actors = [], begin, layers = [], trouble } = make(work(), step)
         const a = yield* host("a", layers, { actors: [Bank, ActorRateLimits.store(), ...actors] })
-        yield* a.run(Effect.zipRight(begin, Effect.sleep(5_000)))
+        yield* a.run(Effect.andThen(begin, Effect.sleep(5_000)))
         expect(yield* a.run(notes(Bank, "x"))).toHaveLength(count)
         expect(yield* a.run(trouble)).toEqual(isRefused ? expect.stringContaining(remedy) : "")
       })

@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Latch } from "effect"
 import { ActorStore, DurableActors } from "synod"
 import { done } from "synod/durable/actors/internal/partition/Epoch"
 import { describe, expect } from "vitest"
@@ -21,7 +21,7 @@ describe("one call that waits does not keep the receipts", () => {
   }, { partitions: 1 })
 
   story("of later sends for good, if it ends at the next owner", function*({ host, keys }) {
-    const gate = yield* Effect.makeLatch()
+    const gate = yield* Latch.make()
     const Gated = puppet("Gated", {
       send: (self, script) => self.send(Gated, script, message(script)),
       wait: () => gate.await
@@ -34,7 +34,7 @@ describe("one call that waits does not keep the receipts", () => {
 
   story("of later asks", function*({ host, keys }) {
     const a = yield* host("a", [Shop])
-    yield* Effect.fork(a.run(call(Shop, "hung", "hang", { timeout: 60_000 })))
+    yield* Effect.forkChild(a.run(call(Shop, "hung", "hang", { timeout: 60_000 })))
     yield* Effect.delay(a.run(together(range(100), (n) => call(Shop, `${n}`, "note asked"))), 10)
     expect(yield* Effect.delay(keys("answers"), 3_000)).toEqual([])
   }, { partitions: 1 })
@@ -48,7 +48,7 @@ describe("the keys of users", () => {
     function*({ host, store }) {
       const a = yield* host("a", [Account], { keyLifetime: 10_000 })
       const size = Effect.delay(Effect.map(store.usage, ({ bytes }) => bytes), 2_000)
-      const before = yield* Effect.zipRight(a.run(pay(undefined)), size)
+      const before = yield* Effect.andThen(a.run(pay(undefined)), size)
       yield* a.run(together(range(500), (n) => pay(`${"long ".repeat(40)}${n}`)))
       expect(((yield* size) - before) / 500 - done().length).toBeLessThanOrEqual(110)
       expect((yield* Effect.delay(size, 10_000)) - before).toBeLessThan(200)
@@ -74,7 +74,7 @@ describe("the keys of users", () => {
   })
   story("are not read while they are not due", function*({ host }) {
     const a = yield* host("a", [Account])
-    yield* Effect.zipRight(a.run(together(range(100), (n) => pay(`${n}`))), Effect.sleep(1_000))
+    yield* Effect.andThen(a.run(together(range(100), (n) => pay(`${n}`))), Effect.sleep(1_000))
     rowsRead = 0
     yield* Effect.sleep(30_000)
     expect(rowsRead).toBe(0)
@@ -90,7 +90,7 @@ describe("a store that fills", () => {
   story("is logged from 80 % on, with its largest table", function*({ host, logged }) {
     const a = yield* host("a", [Box])
     const fill = (ids) =>
-      Effect.zipRight(a.run(together(ids, (id) => post(Box, id, "fill 10000"))), Effect.sleep(11_000))
+      Effect.andThen(a.run(together(ids, (id) => post(Box, id, "fill 10000"))), Effect.sleep(11_000))
     yield* fill([..."abcdefg"])
     expect(logged(/store/)).toEqual([])
     yield* fill(["h"])

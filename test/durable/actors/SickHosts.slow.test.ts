@@ -27,13 +27,13 @@ const withHosts = (name, method, body, { concerns = undefined, isExecuted = fals
         !sick.has(store.node) || (concerns !== undefined && !given[0].some(concerns))
           ? store[method](...given)
           : isExecuted
-          ? Effect.zipRight(store[method](...given), denied)
+          ? Effect.andThen(store[method](...given), denied)
           : denied
       )
   })
   story(name, function*(stage) {
     sick.clear()
-    const start = (node) => Effect.zipLeft(stage.host(node, [Account]), Effect.sleep(1_000))
+    const start = (node) => Effect.tap(stage.host(node, [Account]), Effect.sleep(1_000))
     const [a, b] = yield* Effect.forEach(["a", "b"], start)
     yield* body({ ...stage, a, b, sick })
   }, { partitions: 8, wrap })
@@ -111,7 +111,7 @@ describe("a host whose heartbeats arrive", () => {
 
   withHosts("tries less and less often while it stays sick", "commit", function*({ a, logged, sick }) {
     sick.add("b")
-    for (const round of range(15)) yield* Effect.zipRight(depositAll(a, `note ${round}`), Effect.sleep(6_000))
+    for (const round of range(15)) yield* Effect.andThen(depositAll(a, `note ${round}`), Effect.sleep(6_000))
     expect(logged(/has withdrawn/)).toHaveLength(4)
     expect(yield* allNotes(a)).toEqual(ids.map(() => range(15).map(String)))
   })

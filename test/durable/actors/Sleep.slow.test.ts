@@ -45,7 +45,7 @@ for (const [name, options] of [["stays awake", {}], ["sleeps", short]]) {
 story("a message that waits behind a deletion follows onWake", function*({ host }) {
   const Room = roomOf()
   const node = yield* host("a", [Room])
-  yield* Effect.fork(node.run(call(Room, "r", "closeSlowly")))
+  yield* Effect.forkChild(node.run(call(Room, "r", "closeSlowly")))
   yield* Effect.sleep(50)
   yield* node.run(call(Room, "r", "note next"))
   expect(yield* node.run(notes(Room, "r"))).toEqual(["prepared", "next"])
@@ -62,7 +62,7 @@ story("the subscriber that reads the last event of a deleted actor does not crea
   const Room = roomOf(lines)
   const node = yield* host("a", [Room])
   const events = Stream.unwrap(Effect.map(DurableActor.ref(Room, "r"), (ref) => DurableActor.events(ref)))
-  yield* Effect.fork(node.run(Stream.runDrain(events)))
+  yield* Effect.forkChild(node.run(Stream.runDrain(events)))
   yield* Effect.sleep(100)
   yield* node.run(post(Room, "r", "close"))
   yield* Effect.sleep(12_000)
@@ -132,13 +132,13 @@ const importerOf = (wake, finish = () => "imported") => {
 }
 const runImport = (self) => self.run(work("load"), { name: "import" })
 const poll = (node, type, times) =>
-  Effect.replicateEffect(Effect.zipRight(node.run(notes(type, "x")), Effect.sleep(1_000)), times)
+  Effect.replicateEffect(Effect.andThen(node.run(notes(type, "x")), Effect.sleep(1_000)), times)
 
 for (const [waker, polls] of [["callers wake", 6], ["its result wakes", 1]]) {
   story(`a named job of onWake runs once, although ${waker} the actor`, function*({ host }) {
     const { Importer, keys } = importerOf(runImport)
     const a = yield* host("a", [Importer], short)
-    yield* Effect.zipRight(poll(a, Importer, polls), Effect.sleep(10_000))
+    yield* Effect.andThen(poll(a, Importer, polls), Effect.sleep(10_000))
     expect([keys.length, yield* a.run(notes(Importer, "x"))]).toEqual([1, ["imported"]])
   })
 }
@@ -147,7 +147,7 @@ story("a named job of onWake is not repeated while its crashed result waits", fu
   let crashes = 0
   const { Importer, keys } = importerOf(runImport, () => crashes++ < 6 ? JSON.parse("{") : "imported")
   const a = yield* host("a", [Importer], short)
-  yield* Effect.zipRight(poll(a, Importer, 1), Effect.sleep(20_000))
+  yield* Effect.andThen(poll(a, Importer, 1), Effect.sleep(20_000))
   expect([keys.length, yield* a.run(notes(Importer, "x"))]).toEqual([1, ["imported"]])
 }, { crashes: true })
 

@@ -1,4 +1,4 @@
-import { Chunk, Cron, Effect, Fiber, Option, Schema, Stream } from "effect"
+import { Cron, Effect, Fiber, Option, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { Deterministic, it, Nodes } from "synod/testing"
 import { describe, expect } from "vitest"
@@ -6,7 +6,7 @@ import { Account, alone, ask, Balance, Deposit, NotEnough, tell, Transfer } from
 
 const story = (name, types, body, { crashes = false, ...options } = {}) =>
   it.sim(name, { seeds: 2, allowsDefect: () => crashes }, Effect.provide(Effect.gen(body), alone(types, options)))
-const all = (stream) => Effect.map(Stream.runCollect(stream), Chunk.toArray)
+const all = (stream) => Stream.runCollect(stream)
 
 class Do
   extends Actor.Request("Do", { payload: { what: Schema.String }, success: Schema.Void, failure: Schema.String })
@@ -128,7 +128,7 @@ describe("reminders", () => {
       self.remind("once", { after: 500 }, note("old"))
       self.remind("once", { after: 1_500 }, note("once"))
       self.remind("every", { every: 1_000 }, note("every"))
-      self.remind("cron", { cron: Cron.unsafeParse("*/2 * * * * *") }, note("cron"))
+      self.remind("cron", { cron: Cron.parseUnsafe("*/2 * * * * *") }, note("cron"))
       self.remind("never", { after: 100 }, note("never"))
       self.cancel("never")
     },
@@ -181,7 +181,7 @@ describe("events", () => {
     const ref = yield* DurableActor.ref(Book, "x")
     const numbers = (n, options?) =>
       Effect.map(all(Stream.take(DurableActor.events(ref, options), n)), (events) => events.map(({ number }) => number))
-    const live = yield* Effect.fork(numbers(5))
+    const live = yield* Effect.forkChild(numbers(5))
     yield* Effect.sleep(6_000)
     yield* Effect.replicateEffect(Effect.delay(run(Book, "go"), 10), 5)
     expect(yield* Fiber.join(live)).toEqual([1, 2, 3, 4, 5])
@@ -257,7 +257,7 @@ describe("a call from a job or a handler", () => {
   })
 
   const Crashing = notebook({
-    go: () => Effect.zipRight(tell(Account, "ann", new Deposit({ amount: 1 })), Effect.die("always"))
+    go: () => Effect.andThen(tell(Account, "ann", new Deposit({ amount: 1 })), Effect.die("always"))
   })
   story("has its effect once, also after its dead letter was sent again", [Account, Crashing], function*() {
     yield* tell(Crashing, "x", new Do({ what: "go" }))
@@ -272,10 +272,10 @@ describe("self", () => {
   const Changing = notebook({
     again: (self) => (self.delete(), self.remind("r", { after: 100 }, note("anew"))),
     vary: () =>
-      Effect.zipRight(Effect.orDie(tell(Account, "ann", new Deposit({ amount: ++amount }))), Effect.die("later"))
+      Effect.andThen(Effect.orDie(tell(Account, "ann", new Deposit({ amount: ++amount }))), Effect.die("later"))
   })
   story("keeps a reminder that is set after the deletion", [Changing], function*() {
-    yield* Effect.zipRight(tell(Changing, "x", note("old")), run(Changing, "again"))
+    yield* Effect.andThen(tell(Changing, "x", note("old")), run(Changing, "again"))
     yield* Effect.sleep(1_000)
     expect(yield* read(Changing)).toEqual(["anew"])
   })

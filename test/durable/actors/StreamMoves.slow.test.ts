@@ -43,7 +43,7 @@ for (const how of ["stop", "kill"]) {
   story(`an attempt at a former owner survives a ${how} of the next one`, function*(stage) {
     const { old, other, owner } = yield* hostsOf(stage, "abc", { onWord: () => Effect.sleep(70) })
     yield* old.run(start)
-    const stopping = yield* Effect.fork(Effect.delay(old.stop, 1_000))
+    const stopping = yield* Effect.forkChild(Effect.delay(old.stop, 1_000))
     const next = yield* Effect.delay(owner, 5_000)
     yield* next[how]
     yield* Fiber.join(stopping)
@@ -55,7 +55,7 @@ for (const how of ["stop", "kill"]) {
 story("a cancellation at the next owner stops the Stream at the former one", function*(stage) {
   const { old, other, seen } = yield* hostsOf(stage, "ab")
   yield* old.run(start)
-  yield* Effect.fork(Effect.delay(old.stop, 1_000))
+  yield* Effect.forkChild(Effect.delay(old.stop, 1_000))
   yield* other(old).run(Effect.delay(stop, 4_000))
   yield* Effect.sleep(200)
   expect(seen).toEqual({ attempts: 1, ends: 1 })

@@ -157,7 +157,7 @@ for (const [size, most] of [[10, 256], [50_000, 6]]) {
   }, { wrap: watched })
 }
 
-class Model extends Context.Tag("Model")<Model, ReadonlyArray<string>>() {}
+class Model extends Context.Service<Model, ReadonlyArray<string>>()("Model") {}
 
 it.effect("DurableActorTest runs a Stream on its clock, with the services of the test", () =>
   DurableActorTest.run(

@@ -25,7 +25,7 @@ const counting = (name, body) => {
 story("a subscriber does not wait behind a full mailbox and a hung handler", function*({ host }) {
   const a = yield* host("a", [Feed], { mailboxCapacity: 2 })
   yield* a.run(call(Feed, "x", "publish 3"))
-  yield* Effect.replicateEffect(Effect.delay(Effect.fork(a.run(call(Feed, "x", "hang"))), 10), 3)
+  yield* Effect.replicateEffect(Effect.delay(Effect.forkChild(a.run(call(Feed, "x", "hang"))), 10), 3)
   expect(yield* Effect.delay(Effect.timeout(a.run(numbers(3)), 100), 10)).toEqual([0, 1, 2])
 })
 
@@ -39,7 +39,7 @@ counting("subscribers that catch up together share their reads", function*({ hos
 counting("subscribers that are a few events behind cause no read", function*({ caller, cluster, host }, reads) {
   const [a, b] = [yield* host("a", [Feed]), yield* caller("b", [Feed])]
   yield* cluster.slow(a, b, 50)
-  const subscribers = yield* Effect.fork(b.run(together(range(5), () => numbers(40))))
+  const subscribers = yield* Effect.forkChild(b.run(together(range(5), () => numbers(40))))
   yield* Effect.delay(a.run(Effect.replicateEffect(Effect.delay(call(Feed, "x", "publish 1"), 10), 40)), 200)
   expect(yield* Fiber.join(subscribers)).toEqual(Array(5).fill(range(40)))
   expect(reads).toEqual([])

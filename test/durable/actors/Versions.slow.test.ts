@@ -54,7 +54,7 @@ for (const [written, writer] of Object.entries(releases)) {
     const isKnown = read.includes(version)
     story(`release ${read} ${isKnown ? "executes" : "keeps"} a message of release ${written}`, function*() {
       yield* under(writer, tell(writer, "x", new Plan({ repeats: false })))
-      const balance = yield* Effect.catchAll(balanceLater(reader), ({ reason }) => Effect.succeed(reason))
+      const balance = yield* Effect.catch(balanceLater(reader), ({ reason }) => Effect.succeed(reason))
       expect(balance).toBe(isKnown ? 10 ** Number(read.at(-1)) : "Unsupported")
       expect(yield* under(reader, versionsOf(Stream.concat(DurableActors.reminders, DurableActors.deadLetters))))
         .toEqual(isKnown ? [] : [Number(version)])

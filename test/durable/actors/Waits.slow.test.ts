@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Latch } from "effect"
 import { describe, expect } from "vitest"
 import { call, deadLetters, message, metric, notes, post, puppet, story, work } from "./stage.js"
 
@@ -37,7 +37,7 @@ describe("stepTimeout", () => {
   story("ends the wait for a finalizer of a failed step", function*({ host }) {
     const Slow = puppet(
       "Slow",
-      { fail: () => Effect.zipRight(Effect.addFinalizer(() => Effect.never), Effect.fail("no")) },
+      { fail: () => Effect.andThen(Effect.addFinalizer(() => Effect.never), Effect.fail("no")) },
       { stepTimeout: 1_000 }
     )
     const a = yield* host("a", [Slow])
@@ -72,7 +72,7 @@ const subjects = {
 
 for (const [kind, subject] of Object.entries(subjects)) {
   story(`a long ${kind} is logged each time its age doubles, and has a gauge`, function*({ host, logged }) {
-    const gate = yield* Effect.makeLatch()
+    const gate = yield* Latch.make()
     const send = (self) => self.send(Slow, "y", message("wait"))
     const Slow = puppet("Slow", {
       wait: () => gate.await,
@@ -87,10 +87,10 @@ for (const [kind, subject] of Object.entries(subjects)) {
       logged(new RegExp(`${subject} has not ended`)).map((text) =>
         Math.floor(Number.parseFloat(text.split(" after ")[1]) / 5)
       )
-    yield* Effect.zipRight(node.run(call(Slow, "x", kind)), Effect.sleep(30_000))
+    yield* Effect.andThen(node.run(call(Slow, "x", kind)), Effect.sleep(30_000))
     expect(ages()).toEqual([1, 2, 4])
     expect(Math.round((yield* node.run(gauge(name, kind))) / 5)).toBe(6)
-    yield* Effect.zipRight(gate.open, Effect.sleep(20_000))
+    yield* Effect.andThen(gate.open, Effect.sleep(20_000))
     expect([ages(), yield* node.run(gauge(name, kind))]).toEqual([[1, 2, 4], 0])
   })
 }

@@ -63,7 +63,7 @@ describe("a clock that stays ahead", () => {
 
   story("is believed by a single host after a minute, and its keys stay", function*({ host }) {
     const a = yield* host("a", [Shop], { lostAfter: 10_000 })
-    yield* forAll(a, (id) => Effect.zipRight(pay(id), call(Shop, id, `once ${day}`)))
+    yield* forAll(a, (id) => Effect.andThen(pay(id), call(Shop, id, `once ${day}`)))
     yield* a.skew({ offsetMillis: 2 * day })
     yield* Effect.all([Effect.sleep(50_000), expectNotes(a, ["paid"]), Effect.sleep(20_000), forAll(a, pay)])
     yield* expectNotes(a, ["paid", "once"])
@@ -73,7 +73,7 @@ describe("a clock that stays ahead", () => {
 describe("a repeated reminder that got its time from a wrong clock is pulled back", () => {
   const corrections = {
     "by its host": () => Effect.sleep(65_000),
-    "by the next owner": (a) => Effect.zipRight(a.stop, a.restart())
+    "by the next owner": (a) => Effect.andThen(a.stop, a.restart())
   }
   for (const [name, correct] of Object.entries(corrections)) {
     story(name, function*({ host }) {
@@ -98,7 +98,7 @@ story(
     yield* Effect.all([forAll(wrong, (id) => call(Shop, id, "note wrong")), wrong.stop, Effect.sleep(8_000)])
     // the first attempts are lost, so each call arrives as a retry
     yield* cluster.cut(right, a)
-    yield* Effect.fork(Effect.delay(cluster.heal, 500))
+    yield* Effect.forkChild(Effect.delay(cluster.heal, 500))
     yield* forAll(right, (id) => call(Shop, id, "note right"))
     yield* expectNotes(right, ["wrong", "right"])
   }
@@ -120,7 +120,7 @@ story("nor those that follow while further sessions are forgotten", function*({ 
   yield* Effect.all([wrong.skew({ offsetMillis: day }), wrong.restart()])
   yield* Effect.all([forAll(wrong, (id) => call(Shop, id, "pass")), wrong.stop])
   for (const pause of [3_000, 8_000, 3_500, 4_000]) {
-    yield* Effect.all([Effect.sleep(pause), cluster.cut(right, a), Effect.fork(Effect.delay(cluster.heal, 900))])
+    yield* Effect.all([Effect.sleep(pause), cluster.cut(right, a), Effect.forkChild(Effect.delay(cluster.heal, 900))])
     yield* forAll(right, (id) => call(Shop, id, "note right"))
   }
   yield* expectNotes(right, ["right", "right", "right", "right"])
@@ -129,7 +129,7 @@ story("nor those that follow while further sessions are forgotten", function*({ 
 story("a repeated reminder that a late clock has pulled back returns to its time", function*({ host }) {
   const a = yield* host("a", [Shop], { lostAfter: 10_000 })
   const times = Effect.map(a.run(all(DurableActors.reminders)), (found) => found.map(({ due }) => due.getTime()).sort())
-  const before = yield* Effect.zipRight(forAll(a, (id) => call(Shop, id, `every ${day / 2}`)), times)
+  const before = yield* Effect.andThen(forAll(a, (id) => call(Shop, id, `every ${day / 2}`)), times)
   yield* Effect.all([a.stop, a.skew({ offsetMillis: -day }), a.restart(), Effect.sleep(10_000)])
   yield* Effect.all([a.stop, a.skew({}), a.restart(), Effect.sleep(10_000)])
   expect(yield* times).toEqual(before)

@@ -43,7 +43,7 @@ export const onRaft = (node, types, options = {}) =>
 
 /** The node "store", which serves a store in memory like a database. */
 export const database = (options = {}) =>
-  Layer.scoped(
+  Layer.effect(
     ActorStore.ActorStore,
     Effect.flatMap(
       Network.Network,

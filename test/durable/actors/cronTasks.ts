@@ -18,7 +18,7 @@ const makeWorld = Effect.gen(function*() {
   const warnings: Array<string> = []
   const begun: Array<number> = []
   const ended: Array<number> = []
-  const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => warnings.push(String(message))))
+  const logger = Logger.layer([Logger.make(({ message }) => warnings.push(String(message)))])
   const layerOf = (tasks, options = {}) => Layer.provide(ActorNode.layer(tasks, { partitions: 2, ...options }), logger)
   return {
     begun,

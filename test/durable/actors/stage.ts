@@ -1,11 +1,11 @@
 /** Actors whose handlers are the scripts of a test, and hosts whose store, log and processor the test can watch. */
 import { Clock, Effect, Layer, Logger, Schema, Stream } from "effect"
-import * as Metric from "effect/Metric"
 import { Actor, ActorArchive, ActorStore, DurableActor, DurableActors, Network, NodeId } from "synod"
 import { allRows } from "synod/durable/actors/internal/runtime/Reads"
 import { makeMemory } from "synod/durable/actors/internal/stores/memory"
-import * as Clocks from "synod/edition/Clocks"
 import { Nodes } from "synod/testing"
+import * as Clocks from "synod/time/Clocks"
+import * as OldMetric from "../../old/Metric.js"
 import { it } from "../../simulated.js"
 import { ask, tell } from "./bank.js"
 import { unpause } from "./stores/archives.js"
@@ -66,11 +66,11 @@ export const range = (length) => Array.from({ length }, (_, i) => i)
 export const together = (items, f) => Effect.forEach(items, f, { concurrency: "unbounded" })
 /** Gives the answer of a call, or the reason for its failure. */
 export const outcomeOf = (effect) =>
-  Effect.catchAll(effect, (error) => Effect.succeed(error.reason ?? error._tag ?? error))
+  Effect.catch(effect, (error) => Effect.succeed(error.reason ?? error._tag ?? error))
 
 /** Reads a gauge or a counter. All tests share one registry, so the node needs a name of its own. */
 export const metric = (node, name, area = "durable") =>
-  Effect.map(Metric.snapshot, (all) => {
+  Effect.map(OldMetric.snapshot, (all) => {
     const { metricState } = all.find(({ metricKey }) =>
       metricKey.name === `synod_${area}_${name}` && metricKey.tags.some(({ value }) => value === node)
     )
@@ -78,7 +78,8 @@ export const metric = (node, name, area = "durable") =>
   })
 
 /** Adds the lines of the log to a list. */
-export const logInto = (lines) => Logger.add(Logger.make(({ message }) => void lines.push([message].flat().join(" "))))
+export const logInto = (lines) =>
+  Logger.layer([Logger.make(({ message }) => void lines.push([message].flat().join(" ")))], { mergeWithExisting: true })
 
 /** A store in memory for all nodes. A commit takes 2 ms. `wrap` changes the store that a node sees. */
 const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) => store, ...settings }) =>
@@ -93,12 +94,17 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
       const name = given.name ?? given
       const commit = (batches) => Effect.delay(store.commit(batches), 2)
       const own = Effect.map(Network.Network, (network) => wrap({ ...store, node: name, network, commit }))
-      const busy = Layer.unwrapEffect(Effect.map(Clock.clockWith(Effect.succeed), (clock) =>
-        Layer.setClock(Clocks.make(
-          () => Clocks.timeOfDay(clock) + spent,
-          () => Clocks.monotonic(clock) + BigInt(spent) * 1_000_000n,
-          (duration) => clock.sleep(duration)
-        ))))
+      const busy = Layer.unwrap(
+        Effect.map(Clock.clockWith(Effect.succeed), (clock) =>
+          Layer.succeed(
+            Clock.Clock,
+            Clocks.make(
+              () => Clocks.timeOfDay(clock) + spent,
+              () => Clocks.monotonic(clock) + BigInt(spent) * 1_000_000n,
+              (duration) => clock.sleep(duration)
+            )
+          ))
+      )
       const ground = Layer.mergeAll(Layer.effect(ActorStore.ActorStore, own), logInto(log), busy)
       const whole = Layer.provide(layer, ground)
       return given === name ? cluster.start(name, whole) : given.restart({ layer: whole })

@@ -1,4 +1,4 @@
-import { Chunk, Cron, Effect, Schema, Stream } from "effect"
+import { Cron, Effect, Schema, Stream } from "effect"
 import { Actor, DurableActor } from "synod"
 import { Account, ask, Balance, Deposit } from "./bank.js"
 
@@ -8,7 +8,7 @@ class Note extends Actor.Message("Note", { text: Schema.String }) {}
 class Work extends Actor.Message("Work", { text: Schema.String }) {}
 class Plan extends Actor.Message("Plan") {}
 
-export const all = (stream) => Effect.map(Stream.runCollect(stream), Chunk.toArray)
+export const all = (stream) => Stream.runCollect(stream)
 
 /** An actor that notes its reminders and the results of its jobs. A job first runs `work`. */
 export const worker = (work = Effect.void) =>
@@ -25,7 +25,7 @@ export const worker = (work = Effect.void) =>
     Do: (notes, { what }) => {
       const [verb, text = ""] = what.split(" ")
       if (verb === "remind") self.remind(text, { after: 5_000 }, new Note({ text }))
-      if (verb === "cron") self.remind(text, { cron: Cron.unsafeParse("*/4 * * * * *") }, new Note({ text }))
+      if (verb === "cron") self.remind(text, { cron: Cron.parseUnsafe("*/4 * * * * *") }, new Note({ text }))
       if (verb === "plan") self.remind("plan", { after: 500 }, new Plan())
       if (verb === "cancel") self.cancel(text)
       if (verb === "publish") self.publish(text)

@@ -1,5 +1,5 @@
 /** Access follows membership: erased events stay hidden, and a recheck ends the streams of a removed user. */
-import { Effect, Schema } from "effect"
+import { Effect, Latch, Schema } from "effect"
 import { ActorGateway, DurableActor } from "synod"
 import { DurableActorTest } from "synod/testing"
 import { expect } from "vitest"
@@ -88,7 +88,7 @@ for (const transport of transports.slice(0, 2)) {
       for (const [cause, change] of Object.entries(changes)) {
         for (const isAllowed of [true, false]) {
           rights.events = () => isAllowed
-          yield* Effect.zipRight(change, Effect.sleep(3_000))
+          yield* Effect.andThen(change, Effect.sleep(3_000))
           expect(yield* add(), cause).toBe(isAllowed ? "Events" : "View")
         }
       }
@@ -101,17 +101,17 @@ for (const transport of transports.slice(0, 2)) {
 story("an event during a recheck reaches no watcher who loses the events by it", function*(stage) {
   const { add, host, rights, views } = yield* outsider(stage, { exposed: Closed }, () => true)
   rights.events = () => Effect.delay(Effect.succeed(false), 500)
-  yield* Effect.zipRight(host.run(recheck), Effect.sleep(100))
+  yield* Effect.andThen(host.run(recheck), Effect.sleep(100))
   expect([yield* add(), views]).toEqual(["View", [0, 1]])
 })
 
 story("a slow periodic check does not give back the events that a recheck has taken", function*(stage) {
   const { add, host, rights } = yield* outsider(stage, { exposed: Closed }, () => true)
-  const asked = yield* Effect.makeLatch()
-  rights.events = () => Effect.as(Effect.zipRight(asked.open, Effect.sleep(2_000)), true)
+  const asked = yield* Latch.make()
+  rights.events = () => Effect.as(Effect.andThen(asked.open, Effect.sleep(2_000)), true)
   yield* Effect.timeout(asked.await, 70_000)
   rights.events = () => false
-  yield* Effect.zipRight(host.run(recheck), Effect.sleep(3_000))
+  yield* Effect.andThen(host.run(recheck), Effect.sleep(3_000))
   expect(yield* add()).toBe("View")
 })
 

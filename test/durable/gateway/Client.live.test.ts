@@ -17,7 +17,7 @@ const begin = async (options = {}) => {
   const [server, connections, clients] = [createServer(), [], []]
   server.on("connection", (socket) => connections.push(socket))
   const runtime = ManagedRuntime.make(
-    Layer.unwrapScoped(
+    Layer.unwrap(
       Effect.map(ActorGateway.make([Tills], { ...rules, ...options }), (app) => listening(server, app))
     ).pipe(
       Layer.provide(DurableActors.layer([TillLive])),

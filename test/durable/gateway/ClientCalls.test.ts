@@ -1,5 +1,5 @@
 import { Clock, Effect, Exit, Fiber, Scope } from "effect"
-import * as Clocks from "synod/edition/Clocks"
+import * as Clocks from "synod/time/Clocks"
 import { expect } from "vitest"
 import { outcomeOf, range, story, together } from "../actors/stage.js"
 import { Add, begin, collect, Negative, Note, Sum, Tills } from "./pages.js"
@@ -32,7 +32,7 @@ story("a declared failure arrives typed, and a repeated call gets the same one",
 story("a call outlives its gateway, and a socket that only looks alive", function*(stage) {
   const { direct, g1, net, page } = yield* begin(stage)
   const client = yield* page()
-  yield* Effect.fork(Effect.delay(g1.stop, 500))
+  yield* Effect.forkChild(Effect.delay(g1.stop, 500))
   yield* note(client, "1000")
   net.wires.at(-1).isMute = true
   const before = yield* Clock.currentTimeMillis
@@ -67,14 +67,14 @@ story("a call is not repeated as another user, or after a long sleep of the comp
   const client = yield* page({ token: () => user })
   lose("Answer", () => user = "bob")
   expect(yield* outcomeOf(add(client))).toBe("Stopped")
-  const real = yield* Effect.clock
+  const real = yield* Clock.Clock
   const clock = Clocks.make(
     () => Clocks.timeOfDay(real) + slept,
     () => Clocks.monotonic(real),
     (time) => real.sleep(time)
   )
   lose("Answer", () => slept = 86_400_000)
-  expect(yield* outcomeOf(Effect.withClock(add(client), clock))).toBe("SessionExpired")
+  expect(yield* outcomeOf(Effect.provideService(add(client), Clock.Clock, clock))).toBe("SessionExpired")
   expect(yield* direct(new Sum())).toBe(2)
 })
 
@@ -86,7 +86,7 @@ story("a call that waits through an outage is not sent as the next user", functi
     if (hasConnected) yield* client.ask(Tills, "x", new Sum())
     net.isDown = true
     for (const wire of net.wires) wire.cut()
-    const waiting = yield* Effect.fork(Effect.delay(outcomeOf(add(client)), 100))
+    const waiting = yield* Effect.forkChild(Effect.delay(outcomeOf(add(client)), 100))
     yield* Effect.sleep(2_000)
     user = "bob"
     net.isDown = false
@@ -102,7 +102,7 @@ story("a call that waits for the first connection is sent with a later token of 
   const tokens = [() => `minted ${count++}`, ({ refresh }) => refresh ? "fresh" : "cached"]
   for (const [i, token] of tokens.entries()) {
     net.isDown = true
-    const waiting = yield* Effect.fork(add(yield* page({ token })))
+    const waiting = yield* Effect.forkChild(add(yield* page({ token })))
     yield* Effect.sleep(2_000)
     expired.add("cached")
     net.isDown = false
@@ -139,13 +139,13 @@ story("calls beyond a limit wait, and a large one is refused without harm to the
 story("a socket is open only while it is needed, and the end of a client ends its calls", function*(stage) {
   const { g1, g2, net, page } = yield* begin(stage)
   const scope = yield* Scope.make()
-  const client = yield* Scope.extend(page(), scope)
+  const client = yield* Scope.provide(page(), scope)
   const statuses = yield* collect(client.status)
   expect(net.wires).toEqual([])
   yield* add(client)
   yield* Effect.sleep(35_000)
   expect([...statuses, g1.totals.Sockets]).toEqual(["Idle", "Connecting", "Connected", "Idle", 0])
-  const waiting = yield* Effect.fork(outcomeOf(note(client, "3000")))
+  const waiting = yield* Effect.forkChild(outcomeOf(note(client, "3000")))
   yield* Effect.delay(Scope.close(scope, Exit.void), 500)
   expect([yield* Fiber.join(waiting), yield* outcomeOf(add(client))]).toEqual(["Stopped", "Unreachable"])
   yield* Effect.sleep(10)

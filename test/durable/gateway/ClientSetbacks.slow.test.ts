@@ -1,4 +1,4 @@
-import { Effect, Schema } from "effect"
+import { Effect, Schema, SchemaTransformation } from "effect"
 import { Actor, DurableActor } from "synod"
 import { expect } from "vitest"
 import { outcomeOf, range, story } from "../actors/stage.js"
@@ -25,21 +25,26 @@ const box = (events = Schema.Int, more = {}) => {
 }
 
 const renamed = (name, spell) => (_tag) =>
-  Schema.transform(Schema.Struct({ [name]: Schema.Literal(spell(_tag)) }), Schema.TaggedStruct(_tag, {}), {
-    decode: () => ({ _tag }),
-    encode: () => ({ [name]: spell(_tag) })
-  })
+  Schema.Struct({ [name]: Schema.Literal(spell(_tag)) }).pipe(
+    Schema.decodeTo(
+      Schema.TaggedStruct(_tag, {}),
+      SchemaTransformation.transform({
+        decode: () => ({ _tag }),
+        encode: () => ({ [name]: spell(_tag) })
+      })
+    )
+  )
 
 for (
   const [what, member] of Object.entries({
     "another name in JSON": renamed("type", String),
     "another value in JSON": renamed("_tag", (tag) => tag.toLowerCase()),
     "a class": (tag) => class extends Schema.TaggedClass()(tag, {}) {},
-    "several values": (tag) => Schema.Struct({ _tag: Schema.Literal(tag, `${tag}2`) })
+    "several values": (tag) => Schema.Struct({ _tag: Schema.Literals([tag, `${tag}2`]) })
   })
 ) {
   story(`a page skips exactly the kinds that it lacks if a tag has ${what}`, function*(stage) {
-    const [old, next] = ["AB", "ABC"].map((tags) => box(Schema.Union(...tags.split("").map(member))))
+    const [old, next] = ["AB", "ABC"].map((tags) => box(Schema.Union([...tags.split("").map(member)])))
     const { direct, page } = yield* begin(stage, { exposed: next.exposed, live: next.live, older: { g1: old } })
     yield* direct(next.put(["A", "C", "B"].map((_tag) => ({ _tag }))))
     const lists = []
@@ -55,7 +60,7 @@ story("a call waits for a new reader of its actor's events, but only briefly and
   const authorize = ({ action, id }) => action === "call" || Effect.as(Effect.sleep(id === "x" ? 700 : 60_000), true)
   const client = yield* (yield* begin(stage, { authorize })).page()
   const events = yield* collect(client.events(Tills, "x"))
-  yield* Effect.zipRight(client.ask(Tills, "x", one), Effect.sleep(1_000))
+  yield* Effect.andThen(client.ask(Tills, "x", one), Effect.sleep(1_000))
   expect(events).toEqual([{ number: 1, event: 1 }])
   yield* collect(client.events(Tills, "y"))
   for (const time of [2_500, 500]) yield* Effect.timeout(client.ask(Tills, "y", one), time)
@@ -83,7 +88,7 @@ story("a watcher whose apply throws gets whole views", function*(stage) {
   const exposed = DurableActor.expose(TillLive, { events: true, views: [Sum], apply: { Sum: () => JSON.parse("{") } })
   const { direct, page } = yield* begin(stage, { exposed })
   const sums = yield* collect((yield* page()).watch(exposed, "x", new Sum()))
-  for (const _ of range(2)) yield* Effect.zipRight(direct(one), Effect.sleep(1_000))
+  for (const _ of range(2)) yield* Effect.andThen(direct(one), Effect.sleep(1_000))
   expect(sums).toEqual([0, 1, 2])
 })
 
@@ -103,7 +108,7 @@ story("other setbacks use up no attempts to find the page's release", function*(
   for (const use of [outcomeOf(client.ask(Tills, "x", one)), Effect.gen(() => collect(client.events(Tills, "x")))]) {
     let refusals = 0
     net.onFrame = (frame, wire) => frame.includes("NotExposed") && ++refusals <= 3 && wire.cut()
-    yield* Effect.zipRight(use, Effect.sleep(10_000))
+    yield* Effect.andThen(use, Effect.sleep(10_000))
     expect(refusals).toBe(3 + 4)
   }
 })

@@ -1,6 +1,6 @@
-import { Effect, Random, Schema } from "effect"
+import { Clock, Effect, Random, Schema } from "effect"
 import { Actor, DurableActor } from "synod"
-import { timeOfDay } from "synod/edition/Clocks"
+import { timeOfDay } from "synod/time/Clocks"
 import { expect } from "vitest"
 import { scaled } from "../../scale.js"
 import { outcomeOf, range, story, together } from "../actors/stage.js"
@@ -63,7 +63,7 @@ story("a stream continues with a fresh token, and ends without one", function*(s
   const { direct, page } = yield* begin(stage, {
     authenticate: ({ token }) => ({ id: "ann", expiresAt: Number(token) })
   })
-  const clock = yield* Effect.clock
+  const clock = yield* Clock.Clock
   let [cached, asked] = [String(timeOfDay(clock) + 2_000), 0]
   const token = ({ refresh }) => {
     if (++asked === 2) throw new Error("offline")
@@ -83,16 +83,16 @@ story("a stream continues with a fresh token, and ends without one", function*(s
 /** The new release has another field in each value, and another event, failure and size. */
 const release = (isNew) => {
   const more = isNew ? { note: Schema.optional(Schema.String) } : {}
-  const size = Schema.Literal("S", "M", ...isNew ? ["L"] : [])
+  const size = Schema.Literals(["S", "M", ...isNew ? ["L"] : []])
   const success = Schema.Struct({ count: Schema.Int, ...more })
-  const failure = Schema.Literal("SoldOut", ...isNew ? ["Closed"] : [])
+  const failure = Schema.Literals(["SoldOut", ...isNew ? ["Closed"] : []])
   class Buy extends Actor.Request("Buy", { payload: { what: Schema.String, ...more }, success, failure }) {}
   class Count extends Actor.Request("Count", { success }) {}
   const kinds = ["Sold", "Lent", ...isNew ? ["Given"] : []].map((tag) => Schema.TaggedStruct(tag, { size, ...more }))
   const live = DurableActor.make("Shop", {
     messages: [Buy, Count],
     state: Schema.Int,
-    events: Schema.Union(...kinds),
+    events: Schema.Union([...kinds]),
     initial: () => 0
   }).on((self) => ({
     Buy: (count, { what }) => {
@@ -117,7 +117,7 @@ story("a page from before an additive deploy keeps working, and says what it can
   const strict = yield* collect(client.events(Shops, "x"))
   const events = yield* collect(client.events(Shops, "x", { skipUnknown: true }))
   const views = yield* collect(client.watch(Shops, "x", new Count()))
-  const buy = (what) => Effect.zipLeft(client.ask(Shops, "x", new Buy({ what })), Effect.sleep(300))
+  const buy = (what) => Effect.tap(client.ask(Shops, "x", new Buy({ what })), Effect.sleep(300))
   const counts = range(5).map((count) => ({ count }))
   expect(yield* Effect.forEach(["S Sold", "S Given", "M Sold", "L Sold"], buy)).toEqual(counts.slice(1))
   expect(views).toEqual(counts)

@@ -40,7 +40,7 @@ story("a paused actor holds no other stream of a socket that was behind", functi
   drain()
   yield* Effect.sleep(5_000)
   expect(served()).toEqual([0, 1, 3, 4])
-  yield* Effect.zipRight(change(DurableActors.resume), Effect.sleep(5_000))
+  yield* Effect.andThen(change(DurableActors.resume), Effect.sleep(5_000))
   expect(served()).toEqual(range(5))
 })
 
@@ -65,7 +65,7 @@ story("a change by onWake reaches a watcher that applies events, and the actor t
 
 story("an answer to a socket that has just closed does not wait forever", function*(stage) {
   const { g1, net, page } = yield* begin(stage)
-  yield* Effect.fork(
+  yield* Effect.forkChild(
     Effect.ignore((yield* page({ url: "g1", timeout: 600 })).tell(Tills, "x", new Note({ text: "500" })))
   )
   yield* Effect.sleep(500)

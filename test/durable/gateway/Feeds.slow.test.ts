@@ -3,6 +3,7 @@ import { Actor, DurableActor, DurableActors } from "synod"
 import { makeFeeds } from "synod/durable/gateway/internal/feeds/Feeds"
 import { eventReader, incrementalReader, viewReader } from "synod/durable/gateway/internal/feeds/readers"
 import { expect } from "vitest"
+import * as OldStream from "../../old/Stream.js"
 import { scaled } from "../../scale.js"
 import { ask } from "../actors/bank.js"
 import { call, message, metric, notes, post, puppet, range, request, story, together } from "../actors/stage.js"
@@ -27,9 +28,9 @@ const counter = (counts, options) =>
     }))
 
 const streamOf = (feeds, source, readerOf) =>
-  Stream.unwrapScoped(Effect.map(
+  Stream.unwrap(Effect.map(
     feeds.open(source),
-    (feed) => Stream.mapConcat(Stream.repeatEffect(Effect.suspend(readerOf(feed).next)), (updates) => updates)
+    (feed) => OldStream.mapConcat(Stream.fromEffectRepeat(Effect.suspend(readerOf(feed).next)), (updates) => updates)
   ))
 
 const eventsOf = (feeds, source, after?) => streamOf(feeds, source, (feed) => eventReader(feed, after))
@@ -43,7 +44,7 @@ const begin = function*(stage, { limits = {}, name = "a", type = {} } = {}) {
   const a = yield* stage.host(name, [Counter], { sleepAfter: 1_000 })
   const gateway = yield* stage.caller(`${name} gateway`, [Counter])
   const scope = yield* Scope.make()
-  const feeds = yield* gateway.run(Scope.extend(makeFeeds({ maxActors: 10, maxBytes: 1_000, ...limits }), scope))
+  const feeds = yield* gateway.run(Scope.provide(makeFeeds({ maxActors: 10, maxBytes: 1_000, ...limits }), scope))
   const source = { type: Counter, id: "x", encodeEvent: (event) => (counts.encodings++, String(event)) }
   const add = (times, isSilent = false) =>
     gateway.run(Effect.replicateEffect(ask(Counter, "x", new Add({ isSilent })), times))
@@ -56,7 +57,7 @@ const begin = function*(stage, { limits = {}, name = "a", type = {} } = {}) {
 const follow = (stream, pause = 0) =>
   Effect.gen(function*() {
     const seen = []
-    const fiber = yield* Effect.fork(Effect.flip(Stream.runForEach(stream, (update) => {
+    const fiber = yield* Effect.forkChild(Effect.flip(Stream.runForEach(stream, (update) => {
       if (update._tag === "View") seen.push(`view ${update.json}`)
       else for (const json of update.events) seen.push(Number(json))
       return Effect.sleep(pause)
@@ -70,7 +71,7 @@ const upTo = (last, after = 0) => range(last - after).map((n) => after + n + 1)
 story("readers share one subscription, and each event is encoded once", function*(stage) {
   const { add, counts, feeds, source } = yield* begin(stage, { name: "sharing" })
   const readers = yield* Effect.forEach(range(20), () => follow(eventsOf(feeds, source)))
-  yield* Effect.zipRight(add(10), Effect.sleep(2_000))
+  yield* Effect.andThen(add(10), Effect.sleep(2_000))
   expect(readers.map(({ seen }) => seen)).toEqual(readers.map(() => upTo(10)))
   expect([counts.encodings, yield* metric("sharing gateway", "calls")]).toEqual([10, 1])
   yield* together(readers, ({ fiber }) => Fiber.interrupt(fiber))
@@ -82,7 +83,7 @@ story("quick, slow and late readers miss no event when the owner dies", function
   const [quick, slow] = [yield* follow(eventsOf(feeds, source)), yield* follow(eventsOf(feeds, source, 0), 500)]
   yield* Effect.all([add(30), a.restart(), add(30)])
   const late = yield* follow(eventsOf(feeds, source, 17))
-  yield* Effect.zipRight(add(5), Effect.sleep(20_000))
+  yield* Effect.andThen(add(5), Effect.sleep(20_000))
   expect([quick.seen, slow.seen, late.seen]).toEqual([upTo(65), upTo(65), upTo(65, 17)])
   expect(yield* Effect.flip(Stream.runDrain(eventsOf(feeds, source, 66)))).toMatchObject({
     _tag: "EventsLost",
@@ -105,7 +106,7 @@ story("a watched actor sleeps and costs the store nothing, until it changes", fu
   uses.length = 0
   yield* Effect.sleep(60_000)
   expect([yield* metric("sleepy", "actors_awake"), uses]).toEqual([0, []])
-  yield* Effect.zipRight(add(1, true), Effect.sleep(200))
+  yield* Effect.andThen(add(1, true), Effect.sleep(200))
   expect(seen).toEqual(["view 0", "view 1"])
 }, { wrap: counted })
 
@@ -121,7 +122,7 @@ story("watchers share the reads of a view, and get no equal one twice", function
 story("a watcher gets a fresh view if it is too far behind, or if its actor is purged", function*(stage) {
   const { Counter, add, gateway, watch } = yield* begin(stage, { type: { keptEvents: 3 } })
   const [near, far] = [yield* follow(watch(true)), yield* follow(watch(true), 8_000)]
-  yield* Effect.zipRight(Effect.replicateEffect(Effect.delay(add(1), 50), 10), Effect.sleep(16_000))
+  yield* Effect.andThen(Effect.replicateEffect(Effect.delay(add(1), 50), 10), Effect.sleep(16_000))
   yield* Effect.all([
     add(1),
     gateway.run(Effect.flatMap(DurableActor.ref(Counter, "x"), DurableActors.purge)),
@@ -145,7 +146,7 @@ story("a gateway refuses too many actors, and ends its readers when it stops", f
   expect(yield* Effect.flip(Stream.runDrain(eventsOf(feeds, { ...source, id: "y" })))).toMatchObject({
     reason: "Overloaded"
   })
-  const reading = yield* Effect.zipRight(a.stop, follow(watch(true)))
+  const reading = yield* Effect.andThen(a.stop, follow(watch(true)))
   yield* close
   for (const { fiber } of [idle, reading]) expect((yield* Fiber.join(fiber)).detail).toBe("the gateway has stopped")
 })
@@ -184,7 +185,7 @@ story("a handler learns its caller, and each caller has keys of their own", func
   expect(answers).toEqual(["ann 1", "bob 2", "undefined 3", "ann 1"])
   expect(
     yield* a.run(
-      Effect.catchAllDefect(post(Shop, "x", "who", { caller: "ann" }), (error) => Effect.succeed(error.message))
+      Effect.catchDefect(post(Shop, "x", "who", { caller: "ann" }), (error) => Effect.succeed(error.message))
     )
   ).toMatch(/use execute/)
 })
@@ -193,14 +194,14 @@ story("a purged actor wakes anew, also if it has a subscriber", function*({ host
   const Shop = puppet("Shop", {}, { onWake: () => message("note awake") })
   const a = yield* host("a", [Shop])
   const ref = yield* a.run(DurableActor.ref(Shop, "x"))
-  yield* Effect.zipRight(Effect.fork(Stream.runDrain(DurableActor.events(ref))), Effect.sleep(100))
-  expect(yield* a.run(Effect.zipRight(DurableActors.purge(ref), notes(Shop, "x")))).toEqual(["awake"])
+  yield* Effect.andThen(Effect.forkChild(Stream.runDrain(DurableActor.events(ref))), Effect.sleep(100))
+  expect(yield* a.run(Effect.andThen(DurableActors.purge(ref), notes(Shop, "x")))).toEqual(["awake"])
 })
 
 story("changes without events reach a watcher that applies events, as few whole views", function*(stage) {
   const { add, watch } = yield* begin(stage)
   const { seen } = yield* follow(watch(true))
-  yield* Effect.zipRight(Effect.replicateEffect(Effect.delay(add(1, true), 1_000), 10), Effect.sleep(90_000))
+  yield* Effect.andThen(Effect.replicateEffect(Effect.delay(add(1, true), 1_000), 10), Effect.sleep(90_000))
   expect(seen).toEqual(["view 0", "view 1", "view 10"])
 })
 
@@ -208,11 +209,11 @@ story("many slow views delay a writer only by a few of them", function*({ host }
   let reads = 0
   const Shop = puppet("Shop", { look: () => (reads++, Effect.sleep(10)) })
   const a = yield* host("a", [Shop])
-  const feeds = yield* a.run(Scope.extend(makeFeeds({}), yield* Scope.make()))
+  const feeds = yield* a.run(Scope.provide(makeFeeds({}), yield* Scope.make()))
   yield* together(
     range(50),
     (n) =>
-      Effect.forkDaemon(
+      Effect.forkDetach(
         Effect.ignore(
           Stream.runDrain(
             viewsOf(feeds, { type: Shop, id: "x" }, { request: request(`look ${n}`), key: `${n}`, encode: String })

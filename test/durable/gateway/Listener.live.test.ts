@@ -9,19 +9,19 @@ import { expect, it, onTestFinished } from "vitest"
 import { WebSocket } from "ws"
 import { DeskLive, Desks, rules } from "./desk.js"
 
-const Guest = Context.GenericTag("Guest")
+const Guest = Context.Service("Guest")
 
 const begin = async (options = {}, middleware = (_request, _response) => {}) => {
   const [scope, lines] = [Effect.runSync(Scope.make()), []]
   const node = ManagedRuntime.make(Layer.mergeAll(
     Layer.provide(DurableActors.layer([DeskLive], { timeout: "1 minute" }), ActorStore.layerMemory),
     Layer.succeed(Guest, { id: "guest" }),
-    Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
+    Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
   ))
   const stop = () => Effect.runPromise(Scope.close(scope, Exit.void))
   onTestFinished(() => stop().then(() => node.dispose()))
   const made = ActorGateway.makeListener([Desks], { ...rules, prefix: "/actors", ...options })
-  const listener = await node.runPromise(Scope.extend(made, scope))
+  const listener = await node.runPromise(Scope.provide(made, scope))
   const server = createServer(async (request, response) => {
     await middleware(request, response)
     listener(request, response)

@@ -1,7 +1,7 @@
 import { Schema } from "effect"
 import { Actor, DurableActor } from "synod"
 import { openApiOf } from "synod/durable/gateway/internal/routes/httpApi"
-import { edition } from "synod/edition/Schemas"
+import { edition } from "synod/network/codec/tree/Schemas"
 import { expect, it } from "vitest"
 import { Desks } from "./desk.js"
 import { validated } from "./validated.js"
@@ -28,7 +28,7 @@ for (const [first, second] of [["Item", "Item"], ["shop/Item <é>", "shop Item [
 it("is valid for odd names and Schemas", async () => {
   const odd = {
     any: Schema.Unknown,
-    pair: Schema.Tuple(Schema.Date, Schema.Option(Schema.BigInt)),
+    pair: Schema.Tuple([Schema.Date, Schema.Option(Schema.BigIntFromString)]),
     most: Schema.Number,
     none: Schema.Struct({})
   }
@@ -43,7 +43,9 @@ it("is valid for odd names and Schemas", async () => {
 })
 
 it.runIf(edition === 3)("leaves out a bound that JSON cannot write", async () => {
-  const allows = await judge(exposedOf("T", { n: Schema.Number.pipe(Schema.between(0, Infinity)) }))
+  const allows = await judge(
+    exposedOf("T", { n: Schema.Number.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: Infinity }))) })
+  )
   expect([1, -1].map((n) => allows("/T/{id}/Add", { n }))).toEqual([true, false])
 })
 

@@ -35,12 +35,12 @@ for (const [reason, source] of Object.entries(sources)) {
     })
     const host = yield* stage.host("a", [Board, Cell], { sleepAfter: 1_000 })
     const gateway = yield* stage.caller("g", [Board, Cell])
-    const feeds = yield* gateway.run(Scope.extend(makeFeeds({}), yield* Effect.scope))
+    const feeds = yield* gateway.run(Scope.provide(makeFeeds({}), yield* Effect.scope))
     const feed = yield* feeds.open({ type: Board, id: "x", encodeEvent: String })
     const watch = function*(readerOf, request) {
       const [seen, { next }] = [[], readerOf(feed, { request, key: request._tag, encode: String })]
       const take = Effect.map(Effect.suspend(next), (updates) => updates.forEach(({ json }) => seen.push(json)))
-      return { seen, fiber: yield* Effect.fork(Effect.forever(take)) }
+      return { seen, fiber: yield* Effect.forkChild(Effect.forever(take)) }
     }
     const own = yield* watch(incrementalReader, new Own())
     const watchers = [yield* watch(viewReader, new Get()), yield* watch(incrementalReader, new Get())]
@@ -64,10 +64,10 @@ story("a view with apply stays current if it reads another actor only after an e
       own === 0 ? Actor.reply(0, own) : Effect.map(Effect.orDie(ask(Cell, "c", new Get())), (n) => Actor.reply(n, own))
   }))
   const host = yield* stage.host("a", [Board, Cell])
-  const feeds = yield* host.run(Scope.extend(makeFeeds({}), yield* Effect.scope))
+  const feeds = yield* host.run(Scope.provide(makeFeeds({}), yield* Effect.scope))
   const feed = yield* feeds.open({ type: Board, id: "x", encodeEvent: String })
   const [seen, { next }] = [[], incrementalReader(feed, { request: new Get(), key: "", encode: String })]
-  yield* Effect.fork(Effect.forever(Effect.map(Effect.suspend(next), (updates) => seen.push(updates))))
+  yield* Effect.forkChild(Effect.forever(Effect.map(Effect.suspend(next), (updates) => seen.push(updates))))
   yield* Effect.sleep(500)
   yield* host.run(Effect.all([tell(Board, "x", new Put({ n: 1 })), tell(Cell, "c", new Put({ n: 7 }))]))
   yield* Effect.sleep(35_000)
@@ -84,7 +84,7 @@ for (const [name, handler] of Object.entries(clocks)) {
   story(`a view that reads the ${name} is reported and polled`, function*(stage) {
     const Board = DurableActor.make("Board", { ...numeric, messages: [Get] }).on({ Get: handler })
     const host = yield* stage.host("a", [Board])
-    const feeds = yield* host.run(Scope.extend(makeFeeds({}), yield* Effect.scope))
+    const feeds = yield* host.run(Scope.provide(makeFeeds({}), yield* Effect.scope))
     const feed = yield* feeds.open({ type: Board, id: "x" })
     const { next } = viewReader(feed, { request: new Get(), key: "", encode: String })
     const [[first], [second]] = [yield* next(), yield* Effect.timeout(next(), 5_000)]
@@ -102,8 +102,8 @@ story("a view that waits for anything but its collections is polled", function*(
     rows: (rows) => Effect.as(Effect.all([rows.get(1), rows.range({ limit: 9 })]), 0),
     database: () => database,
     promise: () => Effect.promise(async () => outside),
-    both: (rows) => Effect.zipRight(rows.get(2), database),
-    together: (rows) => Effect.zipRight(rows.get(3), database, { concurrent: true })
+    both: (rows) => Effect.andThen(rows.get(2), database),
+    together: (rows) => Effect.andThen(rows.get(3), database, { concurrent: true })
   }
   const Board = DurableActor.make("Board", {
     ...numeric,
@@ -119,12 +119,12 @@ story("a view that waits for anything but its collections is polled", function*(
   const host = yield* stage.host("a", [Board])
   for (const id of Object.keys(views)) yield* host.run(tell(Board, id, new Put({ n: 1 })))
   yield* host.restart()
-  const feeds = yield* host.run(Scope.extend(makeFeeds({}), yield* Effect.scope))
+  const feeds = yield* host.run(Scope.provide(makeFeeds({}), yield* Effect.scope))
   const seen = {}
   for (const id of Object.keys(views)) {
     const { next } = viewReader(yield* feeds.open({ type: Board, id }), { request: new Get(), key: "", encode: String })
     const take = Effect.map(Effect.suspend(next), (updates) => updates.forEach(({ json }) => seen[id] = json))
-    yield* Effect.fork(Effect.forever(take))
+    yield* Effect.forkChild(Effect.forever(take))
   }
   yield* Effect.sleep(10_000)
   outside = 1

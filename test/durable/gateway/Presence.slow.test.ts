@@ -124,7 +124,7 @@ story("a reader that takes nothing is sent one window, delays nobody, and then g
   bob.lists.length = 0
   for (const i of range(200)) {
     ann.set(text(i))
-    yield* Effect.zipRight(Effect.sleep(60), unmute)
+    yield* Effect.andThen(Effect.sleep(60), unmute)
   }
   expect([bob.lists.length, sent < 70_000]).toEqual([200, true])
 

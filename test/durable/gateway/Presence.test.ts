@@ -9,7 +9,7 @@ import { brief, lobby, Rooms } from "./rooms.js"
 story("clients of two gateways see each other for as long as their Scopes", function*(stage) {
   const { g1, page } = yield* lobby(stage)
   const scope = yield* Scope.make()
-  const ann = yield* Scope.extend((yield* page({ url: "g1" })).presence(Rooms, "x"), scope)
+  const ann = yield* Scope.provide((yield* page({ url: "g1" })).presence(Rooms, "x"), scope)
   const bob = yield* (yield* page({ url: "g2", token: "bob" })).presence(Rooms, "x")
   const lists = yield* collect(bob.entries)
   yield* ann.set({ at: "door" })

@@ -29,7 +29,7 @@ const begin = async () => {
   const authorize = ({ action, user }) => actions.push(`${user.id} ${action}`) > 0 && !banned.has(user.id)
   const gateway = Effect.map(ActorGateway.make([Rooms], { ...rules, authorize }), (app) => listening(server, app))
   const node = Layer.provide(DurableActors.layer([TillLive]), ActorStore.layerMemory)
-  const runtime = ManagedRuntime.make(Layer.provideMerge(Layer.unwrapScoped(gateway), node))
+  const runtime = ManagedRuntime.make(Layer.provideMerge(Layer.unwrap(gateway), node))
   await runtime.runPromise(Effect.void)
   const url = `http://127.0.0.1:${server.address().port}/actors`
   const connect = (token) => clients[clients.push(ActorClient.connect({ url, token, WebSocket })) - 1]

@@ -30,7 +30,7 @@ for (const name of ["authenticate", "authorize"]) {
     const { direct, page } = yield* begin(stage, { [name]: rule, limits: { recheckAfter: 1_000 } })
     const events = yield* collect((yield* page()).events(Tills, "x"))
     isDown = true
-    yield* Effect.zipRight(Effect.delay(direct(one), 3_000), Effect.sleep(1_000))
+    yield* Effect.andThen(Effect.delay(direct(one), 3_000), Effect.sleep(1_000))
     expect(events).toEqual([])
     isDown = false
     yield* Effect.sleep(8_000)
@@ -49,7 +49,7 @@ story("the trouble of one stream restarts no other, and takes few sockets", func
   const lists = yield* together(range(9), () => Effect.gen(() => collect(client.watch(Tills, "x", new Sum()))))
   yield* collect(client.events(Tills, "slow"))
   for (const _ of range(5)) yield* Effect.delay(Effect.gen(() => collect(client.events(Tills, "y"))), 7_000)
-  yield* Effect.zipRight(direct(one), Effect.sleep(500))
+  yield* Effect.andThen(direct(one), Effect.sleep(500))
   expect([lists[8], net.wires[0].isCut, client.statusCell.getSnapshot()]).toEqual([[0, 1], false, "Connected"])
   expect(net.wires.filter(({ isCut }) => !isCut).length).toBeLessThan(4)
 })
@@ -58,7 +58,7 @@ story("a store shows a refusal or a lasting limit, and recovers", function*(stag
   let isAllowed = false
   const authorize = ({ id }) => id === "y" || isAllowed
   const client = yield* (yield* begin(stage, { authorize, limits: { maxSubscriptions: 1 } })).page()
-  yield* Effect.fork(Effect.timeoutOption(Stream.runDrain(client.events(Tills, "y")), 10_000))
+  yield* Effect.forkChild(Effect.timeoutOption(Stream.runDrain(client.events(Tills, "y")), 10_000))
   yield* Effect.sleep(200)
   const seen = yield* collect(client.snapshots(Tills, "x", new Twice()))
   yield* Effect.sleep(20_000)
@@ -93,9 +93,9 @@ for (const field of ["_tag", "kind"]) {
   story(`a page skips an event for its ${field}, and for no other literal`, function*(stage) {
     const release = (kinds, ...units) =>
       box(
-        Schema.Union(
-          ...kinds.map((kind) => Schema.Struct({ [field]: Schema.Literal(kind), unit: Schema.Literal(...units) }))
-        )
+        Schema.Union([
+          ...kinds.map((kind) => Schema.Struct({ [field]: Schema.Literal(kind), unit: Schema.Literals(units) }))
+        ])
       )
     const { exposed } = release(["A", "B"], "EUR")
     const client = yield* (yield* begin(stage, release(["A", "B", "C"], "EUR", "USD"))).page()
@@ -114,14 +114,14 @@ story("a client refuses an option that it does not know", function*(stage) {
   const [client, wrong] = [yield* page(), { wrong: 1 }]
   const events = Stream.runDrain(client.events(Tills, "x", wrong))
   for (const use of [page(wrong), client.ask(Tills, "x", one, wrong), events]) {
-    expect(yield* Effect.catchAllDefect(use, ({ message }) => Effect.succeed(message))).toMatch(/no option wrong/)
+    expect(yield* Effect.catchDefect(use, ({ message }) => Effect.succeed(message))).toMatch(/no option wrong/)
   }
 })
 
 story("calls that have met a limit take turns", function*(stage) {
   const { net, page } = yield* begin(stage, { limits: { maxCalls: 1 } })
   const client = yield* page()
-  yield* Effect.fork(client.tell(Tills, "x", new Note({ text: "4000" })))
+  yield* Effect.forkChild(client.tell(Tills, "x", new Note({ text: "4000" })))
   yield* Effect.sleep(200)
   let refusals = 0
   net.onFrame = (frame) => frame.includes("Limit") && refusals++
@@ -145,7 +145,7 @@ story(
   "an old page skips an event that its gateway does not know, and a new page reads it at another",
   function*(stage) {
     const [old, next] = ["AB", "ABC"].map((tags) =>
-      box(Schema.Union(...tags.split("").map((tag) => Schema.TaggedStruct(tag, {}))))
+      box(Schema.Union([...tags.split("").map((tag) => Schema.TaggedStruct(tag, {}))]))
     )
     const { direct, page } = yield* begin(stage, { ...next, older: { g1: old } })
     for (const _tag of "ACCB") yield* direct(new Put({ text: JSON.stringify({ _tag }) }))

@@ -83,19 +83,19 @@ story("authorize can name the number after which the events of a user begin", fu
   const seen = [yield* events("ann", 0), yield* events("bob", 0), yield* events("bob", 1)]
   expect(seen.map(brief)).toEqual([["1", "2"], ["EventsLost"], ["2"]])
   limits.bob = 3
-  yield* Effect.zipRight(host.run(ActorGateway.recheck(Rooms, "x")), Effect.sleep(500))
-  yield* Effect.zipRight(post("3"), Effect.sleep(500))
+  yield* Effect.andThen(host.run(ActorGateway.recheck(Rooms, "x")), Effect.sleep(500))
+  yield* Effect.andThen(post("3"), Effect.sleep(500))
   expect(seen.map(brief)).toEqual([["1", "2", "3"], ["EventsLost"], ["2", "EventsLost"]])
 })
 
 story("a user who is removed and added again does not get the time between", function*(stage) {
   const { events, post, send } = yield* rooms(stage, asking("x", new Members()))
   const first = yield* events("bob")
-  yield* Effect.zipRight(send(new Admit({ members: [] })), Effect.sleep(1_000))
+  yield* Effect.andThen(send(new Admit({ members: [] })), Effect.sleep(1_000))
   yield* post("between")
   yield* send(new Admit({ members: ["bob"] }))
   const [greedy, second] = [yield* events("bob", 0), yield* events("bob", 1)]
-  yield* Effect.zipRight(post("after"), Effect.sleep(500))
+  yield* Effect.andThen(post("after"), Effect.sleep(500))
   expect([first, greedy, second].map(brief)).toEqual([["Forbidden"], ["EventsLost"], ["after"]])
 })
 
@@ -120,7 +120,7 @@ for (const [name, absence] of Object.entries(absences)) {
   story(`a user whose tab is closed does not get the time of a removal, after ${name}`, function*(stage) {
     const site = yield* afterVisit(stage)
     site.members.delete("bob")
-    yield* Effect.zipRight(absence(site), site.post("between"))
+    yield* Effect.andThen(absence(site), site.post("between"))
     site.members.add("bob")
     expect(brief(yield* site.events("bob", 0))).toEqual(["EventsLost"])
   })
@@ -128,7 +128,7 @@ for (const [name, absence] of Object.entries(absences)) {
 
 story("a user who may read and not write keeps the past after a denied call", function*(stage) {
   const { bob, events, post } = yield* afterVisit(stage, { authorize: ({ action }) => action !== "call" })
-  yield* Effect.zipRight(absences["a denied call"]({ bob }), post("missed"))
+  yield* Effect.andThen(absences["a denied call"]({ bob }), post("missed"))
   expect(brief(yield* events("bob", 0))).toEqual(["missed"])
 })
 
@@ -136,9 +136,9 @@ for (const name of ["a recheck", "five minutes"]) {
   story(`an open stream outlasts a restart of its gateway, after ${name}`, function*(stage) {
     const site = yield* rooms(stage, both)
     const ann = yield* site.events("ann")
-    yield* Effect.zipRight(absences[name](site), Effect.sleep(1_000))
+    yield* Effect.andThen(absences[name](site), Effect.sleep(1_000))
     site.net.isDown = true
-    yield* Effect.zipRight(site.g1.stop, site.post("missed"))
+    yield* Effect.andThen(site.g1.stop, site.post("missed"))
     site.net.isDown = false
     yield* Effect.sleep(20_000)
     expect(brief(ann)).toEqual(["missed"])
@@ -153,7 +153,7 @@ story("new admissions delete those that have expired", function*(stage) {
   yield* admitAll("old", 10)
   const now = node.env.time.now.bind(node.env.time)
   node.env.time.now = () => now() + 301_000
-  yield* Effect.zipRight(admitAll("new", 40), Effect.sleep(500))
+  yield* Effect.andThen(admitAll("new", 40), Effect.sleep(500))
   const all = { table: "events", partition: target.partition, after: "", before: undefined, limit: 100 }
   const [{ rows }] = yield* host.run(node.env.store.scan([all]))
   expect(rows.length).toBeGreaterThanOrEqual(40)
@@ -181,7 +181,7 @@ for (const [name, members] of Object.entries(sources)) {
 story("an idle stream ends when another actor takes its right", function*(stage) {
   const { g1, send, watch } = yield* rooms(stage, asking("list", new Members()))
   const bob = yield* watch("bob")
-  yield* Effect.zipRight(send(new Admit({ members: [] }), "list"), Effect.sleep(1_000))
+  yield* Effect.andThen(send(new Admit({ members: [] }), "list"), Effect.sleep(1_000))
   expect([brief(bob), g1.server.premises.all.size, g1.server.premises.feeds.size]).toEqual([["", "Forbidden"], 0, 0])
 })
 
@@ -194,7 +194,7 @@ story("a busy actor costs no checks while its answer stays the same", function*(
 })
 
 story("a stream advances although the answer changes faster than authorize runs", function*(stage) {
-  const slow = Effect.zipRight(asking("x", new Last()), Effect.delay(both, 200))
+  const slow = Effect.andThen(asking("x", new Last()), Effect.delay(both, 200))
   const { events, post } = yield* rooms(stage, slow)
   const seen = yield* events("ann")
   for (const i of range(200)) yield* Effect.delay(post(String(i)), 10)
@@ -206,6 +206,6 @@ story("a stream advances although the answer changes faster than authorize runs"
 story("a request that writes is not repeated", function*(stage) {
   const { counts, events, post } = yield* rooms(stage, asking("x", new Visit()))
   const seen = yield* events("ann")
-  yield* Effect.zipRight(post("1"), Effect.sleep(10_000))
+  yield* Effect.andThen(post("1"), Effect.sleep(10_000))
   expect([brief(seen), counts.checks, stage.logged(/authorize asks Visit of Room/).length]).toEqual([["1"], 2, 1])
 }, { crashes: true })

@@ -1,11 +1,11 @@
-import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
-import { Effect, Exit, Logger, LogLevel, Scope, Stream } from "effect"
+import { Effect, Exit, References, Scope, Stream } from "effect"
+import * as HttpServerRequest from "effect/http/HttpServerRequest"
 import { once } from "node:events"
 import { request as post } from "node:http"
 import { connect } from "node:net"
 import { text } from "node:stream/consumers"
 import { failureIn, requestOf } from "synod/durable/gateway/internal/routes/wire"
-import { edition } from "synod/edition/Schemas"
+import { edition } from "synod/network/codec/tree/Schemas"
 import { describe, expect, it, onTestFinished, vi } from "vitest"
 import { DeskLive, Desks, message } from "./desk.js"
 import { forms, served } from "./served.js"
@@ -16,7 +16,9 @@ const beginWith = async (form, options?) => {
   const scope = Effect.runSync(Scope.make())
   const stop = () => Effect.runPromise(Scope.close(scope, Exit.void))
   const gateway = await Effect.runPromise(
-    Scope.extend(served(DeskLive, Desks, options, form), scope).pipe(Logger.withMinimumLogLevel(LogLevel.None))
+    Scope.provide(served(DeskLive, Desks, options, form), scope).pipe(
+      Effect.provideService(References.MinimumLogLevel, "None")
+    )
   )
   onTestFinished(() => (gateway.server.closeAllConnections(), stop()))
   const follow = async (path, headers?) => {
@@ -250,7 +252,7 @@ it("reads and limits the body of a Request of the web, also after a middleware",
   const send = (token, tag, body, middleware = Effect.void) => {
     const init = { method: "POST", body, duplex: "half", headers: { authorization: `Bearer ${token}` } }
     const request = HttpServerRequest.fromWeb(new Request(`http://localhost/Desk/x/${tag}`, init))
-    return Effect.zipRight(middleware, app).pipe(
+    return Effect.andThen(middleware, app).pipe(
       Effect.provideService(HttpServerRequest.HttpServerRequest, request),
       Effect.map((response) => [response.status, JSON.parse(Buffer.from(response.body.body))]),
       Effect.scoped,

@@ -1,5 +1,5 @@
-import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import { Clock, Effect, Fiber, Schema, Stream } from "effect"
+import * as HttpServerRequest from "effect/http/HttpServerRequest"
 import { PassThrough } from "node:stream"
 import { Actor, DurableActor } from "synod"
 import { openApiOf } from "synod/durable/gateway/internal/routes/httpApi"
@@ -29,7 +29,7 @@ const begin = function*(stage, options = {}) {
 const whole = (value) => Stream.succeed(Buffer.from(JSON.stringify(value)))
 
 const drip = (bytesPerSecond) =>
-  Stream.repeatEffect(Effect.as(Effect.sleep(5_000), Buffer.alloc(5 * bytesPerSecond, " ")))
+  Stream.fromEffectRepeat(Effect.as(Effect.sleep(5_000), Buffer.alloc(5 * bytesPerSecond, " ")))
 
 const textOf = (stream) => Effect.map(Stream.runCollect(stream), (pieces) => String(Buffer.concat([...pieces])))
 
@@ -51,7 +51,7 @@ for (const isAllowed of [true, false]) {
     const authorize = ({ action }) => action !== "events" || isAllowed
     const { open, post } = yield* begin(stage, { ...yield* expiring, authorize })
     const { body } = yield* open("GET", "/Desk/x/Total/watch?incremental=true")
-    yield* Effect.fork(Effect.delay(post("/Desk/x/Add", whole({ by: 7 })), 1_000))
+    yield* Effect.forkChild(Effect.delay(post("/Desk/x/Add", whole({ by: 7 })), 1_000))
     expect((yield* textOf(body.stream)).match(/(?<=^data: )[^{]*?$/gm)).toEqual(["0", isAllowed ? `"7"` : "7"])
   })
 }
@@ -59,7 +59,7 @@ for (const isAllowed of [true, false]) {
 story("a client that does not read holds one update, and loses its connection after its access", function*(stage) {
   const { open, post, server } = yield* begin(stage, yield* expiring)
   const socket = new PassThrough()
-  yield* Effect.fork(open("GET", "/Desk/x/events?after=0", { source: { socket } }))
+  yield* Effect.forkChild(open("GET", "/Desk/x/events?after=0", { source: { socket } }))
   for (const _ of range(10)) yield* Effect.delay(post("/Desk/x/Shout", whole({ length: 10_000 })), 1_000)
   yield* Effect.sleep(38_000)
   expect([Math.round(server.holdings.bytes / 10_000), socket.destroyed]).toEqual([1, false])
@@ -81,7 +81,7 @@ for (const [reader, options] of [["the route", {}], ["authenticate", reading]]) 
       Stream.concat(Stream.take(drip(200), 12), whole({ length: 1 })),
       Stream.concat(Stream.take(drip(10_000), 1), Stream.never),
       drip(10),
-      Stream.repeatEffect(Effect.succeed(Buffer.alloc(3_000)))
+      Stream.fromEffectRepeat(Effect.succeed(Buffer.alloc(3_000)))
     ]
     const posts = bodies.map((body, i) => Effect.delay(post("/Desk/x/Echo", body), i))
     expect(yield* Effect.timeout(Effect.all(posts, { concurrency: "unbounded" }), 62_000))
@@ -91,13 +91,13 @@ for (const [reader, options] of [["the route", {}], ["authenticate", reading]]) 
 }
 
 story("accessTimeout runs on after an upload", function*(stage) {
-  const { post } = yield* begin(stage, { authenticate: ({ request }) => Effect.zipRight(request.text, Effect.never) })
+  const { post } = yield* begin(stage, { authenticate: ({ request }) => Effect.andThen(request.text, Effect.never) })
   expect(yield* Effect.timeout(post("/Desk/x/Total", Stream.take(drip(200), 2)), 15_500)).toMatch(/^503.*in time/)
 })
 
 story("a list of streams takes a place and counts while it arrives", function*(stage) {
   const { post, server } = yield* begin(stage, { limits: { maxCalls: 1 } })
-  const first = yield* Effect.fork(post("/streams", drip(200)))
+  const first = yield* Effect.forkChild(post("/streams", drip(200)))
   expect(yield* Effect.delay(post("/streams", drip(200)), 6_000)).toMatch(/^429.*maxCalls/)
   expect(server.holdings.bytes).toBe(1_000)
   yield* Fiber.interrupt(first)

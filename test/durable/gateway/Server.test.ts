@@ -1,5 +1,5 @@
-import * as Socket from "@effect/platform/Socket"
 import { Clock, Context, Effect, Exit, Fiber, Scope } from "effect"
+import * as Socket from "effect/socket/Socket"
 import { DurableActor } from "synod"
 import { makeSockets } from "synod/durable/gateway/internal/rpc/sockets"
 import { makeServer } from "synod/durable/gateway/internal/server/Server"
@@ -8,13 +8,13 @@ import { expect } from "vitest"
 import { logInto, metric, puppet, range, story, together } from "../actors/stage.js"
 import { brief, Desk, desk, DeskLive, Desks, message, peerOf, rules } from "./desk.js"
 
-const Tenant = Context.GenericTag("Tenant")
+const Tenant = Context.Service("Tenant")
 
 const begin = function*(stage, options = {}, exposed = Desks, name = "a") {
   const node = yield* stage.host(name, [DeskLive])
   const [scope, log] = [yield* Effect.acquireRelease(Scope.make(), Scope.close), []]
-  const server = yield* node.run(Scope.extend(makeServer([exposed], { ...rules, ...options }), scope))
-  const serve = yield* Scope.extend(makeSockets(server), scope)
+  const server = yield* node.run(Scope.provide(makeServer([exposed], { ...rules, ...options }), scope))
+  const serve = yield* Scope.provide(makeSockets(server), scope)
   const connect = (token?) =>
     Effect.gen(function*() {
       const emit = (name, fields) => wire.dispatchEvent(Object.assign(new Event(name), fields))
@@ -174,7 +174,7 @@ story("strangers give way, and silent sockets and those of a stopped gateway clo
   const bob = yield* connect("bob")
   yield* bob.first("Events", desk)
   expect((yield* codes(141_000))[3]).toBe(1008)
-  yield* Effect.zipRight(stop, Effect.sleep(10))
+  yield* Effect.andThen(stop, Effect.sleep(10))
   expect([bob.closed, totals]).toEqual([1001, nothing])
 })
 
@@ -196,7 +196,7 @@ story("a gateway does not start without rules, or with a wrong option", function
   const { node } = yield* begin(stage)
   const problem = (options, exposed = [Desks]) =>
     node.run(Effect.scoped(
-      Effect.catchAllDefect(ActorGateway.make(exposed, { ...rules, ...options }), (e) => Effect.succeed(e.message))
+      Effect.catchDefect(ActorGateway.make(exposed, { ...rules, ...options }), (e) => Effect.succeed(e.message))
     ))
   expect(yield* problem({ authorize: undefined })).toMatch(/needs the function authorize/)
   expect(yield* problem({ origin: [] })).toMatch(/no option origin/)
@@ -248,12 +248,14 @@ story("a write that never returns ends with its link", function*(stage) {
   const wire = Object.assign(new EventTarget(), { readyState: 1, close: () => {} })
   const socket = yield* Socket.fromWebSocket(Effect.succeed(wire))
   // a writer is a function in Effect 3, and an object in Effect 4
-  const fiber = yield* Effect.fork(serve({ ...socket, writer: Effect.succeed(Object.assign(write, { write })) }, {}))
+  const fiber = yield* Effect.forkChild(
+    serve({ ...socket, writer: Effect.succeed(Object.assign(write, { write })) }, {})
+  )
   yield* Effect.sleep(10)
   wire.dispatchEvent(Object.assign(new Event("message"), { data: `{"_tag":"Ping"}` }))
   yield* Effect.sleep(10)
   expect([writes, server.holdings.bytes > 0]).toEqual([1, true])
-  yield* Effect.zipRight(Effect.timeout(Fiber.join(fiber), 15_000), Effect.sleep(10))
+  yield* Effect.andThen(Effect.timeout(Fiber.join(fiber), 15_000), Effect.sleep(10))
   expect([writes, server.holdings.bytes, server.connections.size]).toEqual([0, 0, 0])
 })
 

@@ -1,20 +1,21 @@
 /** The laws of the store of presence, and of an entry whose token is renewed. */
-import { Clock, Effect, Fiber, Runtime } from "effect"
+import { Effect, Fiber } from "effect"
 import { presenceStoreOf } from "synod/durable/gateway/internal/client/presence"
 import { expect } from "vitest"
+import * as OldClock from "../../old/Clock.js"
 import { story } from "../actors/stage.js"
 import { Add } from "./pages.js"
 import { brief, lobby, Rooms, visitor } from "./rooms.js"
 
 /** A store ends its subscription in a microtask, which virtual time does not wait for. */
-const settle = Effect.zipRight(Effect.promise(() => Promise.resolve()), Effect.sleep(500))
+const settle = Effect.andThen(Effect.promise(() => Promise.resolve()), Effect.sleep(500))
 
 /** Bob looks on at another gateway, and Ann has a store. */
 const begin = function*(stage) {
   const { g1, page, visit } = yield* lobby(stage)
   const bob = yield* visit("bob", "g2")
   const client = yield* page({ url: "g1" })
-  const [scope, runFork] = [yield* Effect.scope, Runtime.runFork(yield* Effect.runtime())]
+  const [scope, runFork] = [yield* Effect.scope, Effect.runForkWith(yield* Effect.context())]
   const start = (task) => {
     const fiber = runFork(task, { scope })
     return () => void runFork(Fiber.interrupt(fiber))
@@ -65,7 +66,7 @@ story("an entry has the latest value that is held, and ends with the last one", 
 
 /** Ann's tokens last 6 seconds. `tokens.delay` is the time to fetch one. */
 const renewing = function*(stage, { isAnnounced = true, transport = "socket" }) {
-  const clock = yield* Clock.clockWith(Effect.succeed)
+  const clock = yield* OldClock.clockWith(Effect.succeed)
   const now = () => clock.unsafeCurrentTimeMillis()
   const authenticate = ({ token }) => {
     const [id, end] = token.split(" ")

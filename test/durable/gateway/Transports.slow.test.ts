@@ -1,5 +1,5 @@
 /** The same stories on each way from a page to its gateways. */
-import { Effect, Exit, Fiber, Schema, Scope, Stream } from "effect"
+import { Effect, Exit, Fiber, Latch, Schema, Scope, Semaphore, Stream } from "effect"
 import { Actor, DurableActor } from "synod"
 import { makeClient } from "synod/durable/gateway/internal/client/client"
 import { describe, expect } from "vitest"
@@ -81,7 +81,7 @@ describe.each(transports)("%s", (transport) => {
       net.isDown = wire.url
       wire.cut()
     }
-    yield* Effect.fork(Effect.delay(Effect.sync(() => net.isDown = false), 2_000))
+    yield* Effect.forkChild(Effect.delay(Effect.sync(() => net.isDown = false), 2_000))
     expect(yield* inTurn(12, 250, (n) => edit(client, n))).toEqual(range(12))
     expect([yield* edits(client), frames > 13]).toEqual([range(12), true])
   })
@@ -110,8 +110,8 @@ describe.each(transports)("%s", (transport) => {
     const { client, net } = yield* start(stage, transport)
     net.isDown = true
     const events = yield* collect(client.events(Pads, "x"))
-    yield* Effect.fork(Effect.delay(Effect.sync(() => net.isDown = false), 6_000))
-    yield* Effect.zipRight(inTurn(3, 1, (n) => edit(client, n)), settle)
+    yield* Effect.forkChild(Effect.delay(Effect.sync(() => net.isDown = false), 6_000))
+    yield* Effect.andThen(inTurn(3, 1, (n) => edit(client, n)), settle)
     expect(events.map(({ number }) => number)).toEqual([1, 2, 3])
   })
 
@@ -120,7 +120,7 @@ describe.each(transports)("%s", (transport) => {
       authenticate: ({ token }) => Effect.as(Effect.sleep(500), { id: token })
     })
     yield* edits(client)
-    yield* Effect.fork(Effect.delay(Effect.sync(() => net.wires.forEach(({ cut }) => cut())), 1_200))
+    yield* Effect.forkChild(Effect.delay(Effect.sync(() => net.wires.forEach(({ cut }) => cut())), 1_200))
     const view = Effect.map(edits(client), ({ length }) => length - 1)
     const results = yield* inTurn(40, 50, (n) => n % 2 ? outcomeOf(view) : edit(client, n / 2, { timeout: 5_000 }))
     expect(results.filter((one, n) => one !== n >> 1 && !(n % 2 && one === "Unreachable"))).toEqual([])
@@ -134,7 +134,7 @@ describe.each(transports)("%s", (transport) => {
   story("a slow actor delays its own calls, and no others", function*(stage) {
     const { client } = yield* start(stage, transport, { limits: { maxCalls: 2 } })
     yield* edits(client)
-    const slow = yield* Effect.fork(inTurn(4, 1, (n) => edit(client, n, { millis: n === 0 ? 5_000 : 0 })))
+    const slow = yield* Effect.forkChild(inTurn(4, 1, (n) => edit(client, n, { millis: n === 0 ? 5_000 : 0 })))
     expect(yield* Effect.delay(edit(client, 7, { id: "y", timeout: 500 }), 100)).toBe(7)
     expect([yield* edits(client), yield* Fiber.join(slow)]).toEqual([range(4), range(4)])
   })
@@ -172,13 +172,13 @@ describe.each(transports)("%s", (transport) => {
     for (const isMute of [false, true]) {
       net.onFrame = (_, wire) => wire.isMute = isMute
       const scope = yield* Scope.make()
-      const client = yield* Scope.extend(page(), scope)
+      const client = yield* Scope.provide(page(), scope)
       const streams = [client.events(Pads, "y"), client.watch(Pads, "y", new Edits())]
       const tasks = [
         ...streams.map((one) => outcomeOf(Stream.runDrain(one))),
         ...range(66).map((n) => edit(client, n, { millis: 20_000 }))
       ]
-      const waiting = yield* Effect.fork(inTurn(tasks.length, 1, (i) => tasks[i]))
+      const waiting = yield* Effect.forkChild(inTurn(tasks.length, 1, (i) => tasks[i]))
       yield* Effect.delay(Effect.timeout(Scope.close(scope, Exit.void), 10), 3_000)
       const outcomes = yield* Effect.timeout(Fiber.join(waiting), 10)
       expect([0, 1, 2, 67].map((i) => outcomes[i]))
@@ -202,36 +202,36 @@ describe.each(transports)("%s", (transport) => {
 
   story("the places of a dead connection return", function*(stage) {
     const { direct, net, page } = yield* start(stage, transport, { limits: { maxSubscriptions: 4 } })
-    const lists = yield* Effect.zipLeft(watchers(yield* page({ url: "g1" }), 3), settle)
+    const lists = yield* Effect.tap(watchers(yield* page({ url: "g1" }), 3), settle)
     for (const wire of openOf(net)) Object.assign(wire, { isHalfOpen: true }).cut()
-    yield* Effect.zipRight(direct(editOf(1)), Effect.sleep(20_000))
+    yield* Effect.andThen(direct(editOf(1)), Effect.sleep(20_000))
     expect(lastOf(lists)).toEqual(["1"])
   })
 
   story("views that begin one by one share few connections, and stay within the user's rate", function*(stage) {
     const { client, g1, g2, net } = yield* start(stage, transport)
     let most = 0
-    yield* Effect.zipRight(watchers(client, 1), settle)
+    yield* Effect.andThen(watchers(client, 1), settle)
     net.onFrame = () => most = Math.max(most, openOf(net).length)
     const lists = yield* watchers(client, 50, 20)
-    yield* Effect.zipRight(edit(client, 1), Effect.sleep(5_000))
+    yield* Effect.andThen(edit(client, 1), Effect.sleep(5_000))
     expect([lastOf(lists), g1.server.counts.limited + g2.server.counts.limited]).toEqual([["1"], 0])
     expect(most).toBeLessThanOrEqual(3)
   })
 
   story("a reader that stands still gets a bounded amount, delays nothing, and misses nothing", function*(stage) {
     const { client, direct, net, places } = yield* start(stage, transport)
-    const resumed = Effect.unsafeMakeLatch()
+    const resumed = Latch.makeUnsafe()
     let length = 0
     net.onFrame = (frame) => length += frame.length
     yield* Effect.scoped(Effect.gen(function*() {
       const events = yield* collect(Stream.tap(client.events(Pads, "x", { after: 0 }), () => resumed.await))
-      const lists = yield* Effect.zipLeft(watchers(client, 1), settle)
+      const lists = yield* Effect.tap(watchers(client, 1), settle)
       yield* inTurn(10, 1_000, (n) => direct(editOf(n, "a".repeat(250_000))))
-      yield* Effect.zipRight(edit(client, 10), Effect.sleep(5_000))
+      yield* Effect.andThen(edit(client, 10), Effect.sleep(5_000))
       expect(lastOf(lists)).toEqual([range(11).join()])
       expect(length).toBeLessThan(transport === "socket" ? 1_000_000 : 2_100_000)
-      yield* Effect.zipRight(resumed.open, Effect.sleep(5_000))
+      yield* Effect.andThen(resumed.open, Effect.sleep(5_000))
       expect(events.map(({ number }) => number - 1)).toEqual(range(11))
     }))
     yield* Effect.sleep(100)
@@ -249,7 +249,7 @@ story("a call waits for a new reader of events, however long the upgrade has tak
   const authorize = ({ action }) => action === "call" || Effect.as(Effect.sleep(700), true)
   const { client } = yield* start(stage, "upgrade unanswered", { authorize })
   const events = yield* collect(client.events(Pads, "x"))
-  yield* Effect.zipRight(edit(client, 1), Effect.sleep(2_000))
+  yield* Effect.andThen(edit(client, 1), Effect.sleep(2_000))
   expect(events).toHaveLength(1)
 })
 
@@ -329,7 +329,7 @@ describe("what stands between a page and its gateway", () => {
       given[1].body?.length > proxy.maxLength ? Effect.succeed(proxy) : world.http(...given)
     )
     const [lists, shown] = [yield* watchers(client, 8), yield* collect(client.snapshots(Pads, "x", new Edits()))]
-    yield* Effect.zipRight(direct(editOf(1)), Effect.sleep(3_000))
+    yield* Effect.andThen(direct(editOf(1)), Effect.sleep(3_000))
     expect(lastOf(lists)).toEqual(["1"])
     Object.assign(proxy, { maxLength: 0, status: 502 })
     net.wires.forEach(({ cut }) => cut())
@@ -341,13 +341,13 @@ describe("what stands between a page and its gateway", () => {
     let count = 0
     const { world } = yield* start(stage, "HTTP", { authorize: () => count++ === 0 })
     const client = yield* through((url, request, onText) =>
-      Effect.zipRight(Effect.timeoutOption(world.http(url, request, () => {}), 1_500), world.http(url, request, onText))
+      Effect.andThen(Effect.timeoutOption(world.http(url, request, () => {}), 1_500), world.http(url, request, onText))
     )
     expect(yield* edit(client, 1, { millis: 3_000 })).toBe("Stopped")
   })
 
   story("the streams of many tabs leave a connection of their browser to the calls", function*(stage) {
-    const [{ world }, pool] = [yield* start(stage, "HTTP"), yield* Effect.makeSemaphore(3)]
+    const [{ world }, pool] = [yield* start(stage, "HTTP"), yield* Semaphore.make(3)]
     const tabs = yield* Effect.forEach(range(4), () => through((...given) => pool.withPermits(1)(world.http(...given))))
     const lists = (yield* inTurn(4, 5_000, (i) => watchers(tabs[i], 1))).flat()
     expect(yield* edit(tabs[0], 1)).toBe(1)
@@ -356,7 +356,7 @@ describe("what stands between a page and its gateway", () => {
   })
 
   story("a stream that later requests have overtaken leaves a connection to the calls too", function*(stage) {
-    const [{ world }, pool] = [yield* start(stage, "HTTP"), yield* Effect.makeSemaphore(1)]
+    const [{ world }, pool] = [yield* start(stage, "HTTP"), yield* Semaphore.make(1)]
     const client = yield* through((...given) =>
       Effect.delay(pool.withPermits(1)(world.http(...given)), given[0].endsWith("poll=false") ? 2_500 : 0)
     )
@@ -375,7 +375,7 @@ describe("what stands between a page and its gateway", () => {
         limits: { accessTimeout: 10 }
       })
       const client = yield* through((url, request, onText) =>
-        Effect.zipRight(world.http(url, request, () => {}), world.http(url, request, onText))
+        Effect.andThen(world.http(url, request, () => {}), world.http(url, request, onText))
       )
       expect((yield* Effect.flip(client.ask(Pads, "x", editOf(1))))._tag).toBe("OutcomeUnknown")
       if (verdict === false) expect(yield* edit(client, 2)).toBe("Forbidden")

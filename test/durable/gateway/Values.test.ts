@@ -1,14 +1,15 @@
-import { Effect, Either, Schema } from "effect"
+import { Effect, Result, Schema } from "effect"
 import * as ParseResult from "effect/ParseResult"
 import { Actor, DurableActor } from "synod"
 import { jsonOf, messageJsonOf } from "synod/actor/declare/internal/json"
-import { edition } from "synod/edition/Schemas"
+import { edition } from "synod/network/codec/tree/Schemas"
 import { expect, it } from "vitest"
+import * as OldSchema from "../../old/Schema.js"
 import { story } from "../actors/stage.js"
 import { begin, collect } from "./pages.js"
 
 const read = (field, text) =>
-  Either.merge(messageJsonOf(Actor.Message("M", { field }), "M", "M").decode(JSON.parse(`{"field":${text}}`)))
+  Result.merge(messageJsonOf(Actor.Message("M", { field }), "M", "M").decode(JSON.parse(`{"field":${text}}`)))
 
 it("refuses a number that JSON cannot carry, and names its field", () => {
   expect(read(Schema.Number, "1e999")).toMatch(/^field: /)
@@ -26,11 +27,11 @@ it.runIf(edition === 3)("refuses a value that a transformation cannot take back"
   expect(read(half(ParseResult.succeed), "1")).toMatch(/^field: /)
   expect(read(half(BigInt), "1")).toMatch(/^field: /)
   expect(read(Schema.DateFromString, `"never"`)).toMatch(/^field: /)
-  expect(read(Schema.ReadonlySet(Schema.DateFromNumber), "[1e300]")).toMatch(/^field.0: /)
-  expect(read(Schema.parseJson(Schema.Number), `"1e999"`)).toMatch(/^field: /)
-  expect(read(Schema.parseJson(), `"${"[".repeat(600)}${"]".repeat(600)}"`)).toMatch(/^field.*nested/)
+  expect(read(Schema.ReadonlySet(Schema.DateFromMillis), "[1e300]")).toMatch(/^field.0: /)
+  expect(read(Schema.fromJsonString(Schema.Number), `"1e999"`)).toMatch(/^field: /)
+  expect(read(Schema.fromJsonString(), `"${"[".repeat(600)}${"]".repeat(600)}"`)).toMatch(/^field.*nested/)
   expect(read(half((n, _, ast) => ParseResult.fail(new ParseResult.Forbidden(ast, n))), "1").field).toBe(0.5)
-  expect(read(Schema.List(Schema.Int), JSON.stringify(Array(10_000).fill(1)))._tag).toBe("M")
+  expect(read(OldSchema.List(Schema.Int), JSON.stringify(Array(10_000).fill(1)))._tag).toBe("M")
 })
 
 it.runIf(edition === 3)("writes an infinite number so that JSON.parse reads it, and tells NaN from its name", () => {
@@ -38,7 +39,7 @@ it.runIf(edition === 3)("writes an infinite number so that JSON.parse reads it, 
   const value = { texts: ["NaN", "null", null, `"1e999\\`, { null: null }], all: [Infinity, 1, -Infinity] }
   expect(JSON.parse(encode(value))).toEqual(value)
   value.all.push(NaN, NaN)
-  expect(Either.merge(decode(JSON.parse(encode(value))))).toEqual(value)
+  expect(Result.merge(decode(JSON.parse(encode(value))))).toEqual(value)
 })
 
 class Scale extends Actor.Message("Scale", { by: Schema.Number }) {}
@@ -61,7 +62,7 @@ const product = function*(stage, events) {
   const exposed = DurableActor.expose(live, { messages: [Scale, Say], views: [Size], events: true, apply })
   const client = yield* (yield* begin(stage, { exposed, live })).page()
   return {
-    tell: (message) => Effect.zipRight(client.tell(exposed, "x", message), Effect.sleep(1_000)),
+    tell: (message) => Effect.andThen(client.tell(exposed, "x", message), Effect.sleep(1_000)),
     events: () => collect(client.events(exposed, "x", { after: 0 })),
     views: () => collect(client.watch(exposed, "x", new Size()))
   }

@@ -1,6 +1,6 @@
 /** Clients and real gateways on virtual time, with connections that a test can break. */
-import * as Socket from "@effect/platform/Socket"
 import { Effect, Exit, Queue, Schema, Scope, Stream } from "effect"
+import * as Socket from "effect/socket/Socket"
 import { Actor, DurableActor } from "synod"
 import { makeClient } from "synod/durable/gateway/internal/client/client"
 import { Link } from "synod/durable/gateway/internal/links/Link"
@@ -59,8 +59,8 @@ export const begin = function*(
     const release = { exposed, live, ...older[name] }
     const node = yield* stage.caller(name, [release.live])
     const own = yield* Effect.acquireRelease(Scope.make(), Scope.close)
-    const server = yield* node.run(Scope.extend(makeServer([release.exposed], { ...rules, ...options }), own))
-    const serve = yield* Scope.extend(makeSockets(server), own)
+    const server = yield* node.run(Scope.provide(makeServer([release.exposed], { ...rules, ...options }), own))
+    const serve = yield* Scope.provide(makeSockets(server), own)
     const routes = makeRoutes([release.exposed], server)
     gateways[name] = { node, routes, serve, server, totals: server.quotas.totals, stop: Scope.close(own, Exit.void) }
   }
@@ -72,7 +72,7 @@ export const begin = function*(
       // the page has the first end and the first queue
       const queues = [yield* Queue.unbounded(), yield* Queue.unbounded()]
       const emit = (to, name, fields) => ends[to].dispatchEvent(Object.assign(new Event(name), fields))
-      const after = (millis, to, run) => Queue.unsafeOffer(queues[to], { millis, run })
+      const after = (millis, to, run) => Queue.offerUnsafe(queues[to], { millis, run })
       const cut = () => {
         wire.isMute = wire.isCut = true
         for (const to of wire.isHalfOpen ? [0] : [0, 1]) after(1, to, () => emit(to, "close", { code: 1006 }))
@@ -138,7 +138,7 @@ export const begin = function*(
 export const collect = function*(stream) {
   const values = []
   const push = (value) => Effect.sync(() => values.push(value))
-  yield* Effect.forkScoped(Effect.catchAll(Stream.runForEach(stream, push), push))
+  yield* Effect.forkScoped(Effect.catch(Stream.runForEach(stream, push), push))
   yield* Effect.sleep(200)
   return values
 }
@@ -153,7 +153,7 @@ export const congested = function*(server) {
     return hasRoom
   }
   const link = new Link({ write, close: () => {} }, server.holdings)
-  const peer = { link, references: yield* Effect.getFiberRefs, window: 1, send: (frame) => link.send(frame) }
+  const peer = { link, references: yield* Effect.context<never>(), window: 1, send: (frame) => link.send(frame) }
   const requests = new Requests(server, peer)
   yield* Effect.addFinalizer(() => Effect.sync(() => requests.close()))
   return { frames, requests, drain: () => (hasRoom = true, link.onDrain()) }

@@ -13,8 +13,8 @@ export const forms = ["the app", "the listener"]
 /** Serves a gateway below /actors. `onMade` gets the app or the listener. */
 export const mounted = (form, server, exposed, options, onMade = (made) => made) =>
   form === "the app"
-    ? Layer.unwrapScoped(Effect.map(ActorGateway.make([exposed], options), (app) => listening(server, onMade(app))))
-    : Layer.scopedDiscard(Effect.gen(function*() {
+    ? Layer.unwrap(Effect.map(ActorGateway.make([exposed], options), (app) => listening(server, onMade(app))))
+    : Layer.effectDiscard(Effect.gen(function*() {
       const listener = onMade(yield* ActorGateway.makeListener([exposed], { prefix: "/actors", ...options }))
       server.on("request", listener).on("upgrade", listener.upgrade).listen(0, "127.0.0.1")
       yield* Effect.addFinalizer(() => Effect.promise(() => new Promise((resolve) => server.close(resolve))))

@@ -1,5 +1,5 @@
 /** A gateway in a process of its own. It answers each message with the memory that it holds. */
-import { Effect, Logger, LogLevel, Scope } from "effect"
+import { Effect, References, Scope } from "effect"
 import process from "node:process"
 import { DeskLive, Desks } from "./desk.js"
 import { served } from "./served.js"
@@ -8,8 +8,8 @@ const limits = { maxTransitBytes: 2_000_000, maxRequestsPerSecond: 1e6, accessTi
 const authenticate = ({ request, token }) => token ? { id: token } : Effect.as(request.text, undefined)
 
 const { url } = await Effect.runPromise(
-  Scope.extend(served(DeskLive, Desks, { authenticate, limits }), Effect.runSync(Scope.make()))
-    .pipe(Logger.withMinimumLogLevel(LogLevel.None))
+  Scope.provide(served(DeskLive, Desks, { authenticate, limits }), Effect.runSync(Scope.make()))
+    .pipe(Effect.provideService(References.MinimumLogLevel, "None"))
 )
 process.on("disconnect", () => process.exit()).on("message", () => {
   gc()

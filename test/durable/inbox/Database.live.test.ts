@@ -1,6 +1,6 @@
 /** The inbox beside the settings, roles and other users of the application's database. */
-import { Activity } from "@effect/workflow"
 import { ConfigProvider, Effect, Layer, Redacted, Schema } from "effect"
+import { Activity } from "effect/workflow"
 import { connect, createServer } from "node:net"
 import { ActorNode, DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -18,7 +18,7 @@ const Ledger = puppet("Ledger")
 const types = [Ledger, SqlInbox.actor()]
 const send = (text) => SqlInbox.send(Ledger, "ann", message(`note ${text}`))
 const statementOf = (text) => Effect.runPromise(SqlInbox.sendStatement(Ledger, "ann", message(`note ${text}`)))
-const delivered = Effect.zipRight(SqlInbox.flush, notes(Ledger, "ann"))
+const delivered = Effect.andThen(SqlInbox.flush, notes(Ledger, "ann"))
 const withTable = (use) => withSql((sql) => use(tableOf(sql)))
 
 /** A proxy that counts the statements which pass it: the messages Query and Execute of the protocol. */
@@ -70,7 +70,7 @@ describe.skipIf(binaries() === undefined)("the database of the SQL inbox", () =>
     const rate = await start(Layer.empty)(Effect.provide(perSecond, app))
     expect(rate).toBeGreaterThan(1)
     expect(rate).toBeLessThanOrEqual(6)
-    expect(await start(app)(Effect.zipRight(send("again"), delivered))).toEqual(["again"])
+    expect(await start(app)(Effect.andThen(send("again"), delivered))).toEqual(["again"])
   }, 120_000)
 
   it("is polled without reading the dead rows that a long transaction keeps", async () => {
@@ -102,7 +102,7 @@ describe.skipIf(binaries() === undefined)("the database of the SQL inbox", () =>
     })
     const app = layerOf([...types, ActorWorkflows.engine()], counting)
     await expect(start(Layer.provide(app, own))(Effect.void)).rejects.toThrow(/lacks the tables.*pr ""1""/)
-    await start(Layer.merge(sql(), own))(Effect.zipRight(SqlInbox.migrate, send("layer")))
+    await start(Layer.merge(sql(), own))(Effect.andThen(SqlInbox.migrate, send("layer")))
     await client.query(SqlInbox.migrationFor(name))
     await client.query(await statementOf("default"))
     const statement = SqlInbox.sendStatement(Ledger, "ann", message("note statement"))
@@ -122,9 +122,14 @@ describe.skipIf(binaries() === undefined)("the database of the SQL inbox", () =>
     onTestFinished(() => void vi.unstubAllEnvs())
     vi.stubEnv("SYNOD_INBOX_SCHEMA", "preview")
     const withName = (name) =>
-      Effect.withConfigProvider(ConfigProvider.fromMap(new Map([["SYNOD_INBOX_SCHEMA", name]])))
+      Effect.provideService(
+        ConfigProvider.ConfigProvider,
+        ConfigProvider.fromEnvRecord(Object.fromEntries(new Map([["SYNOD_INBOX_SCHEMA", name]])), {
+          preserveEmptyStrings: true
+        })
+      )
     const node = ActorNode.layer(types, { postgresUrl: url, network: "postgres", secret: "s".repeat(32) })
-    const story = Effect.zipRight(SqlInbox.migrate, Effect.provide(Effect.zipRight(send("own"), delivered), node))
+    const story = Effect.andThen(SqlInbox.migrate, Effect.provide(Effect.andThen(send("own"), delivered), node))
     expect(await start(sql())(withName("\"preview\"")(story))).toEqual(["own"])
     expect((await client.query("SELECT FROM preview.messages")).rowCount).toBe(0)
     await expect(start(sql())(withName("${BRANCH}")(send("lost")))).rejects.toThrow("SYNOD_INBOX_SCHEMA")
@@ -168,7 +173,7 @@ describe.skipIf(binaries() === undefined)("the database of the SQL inbox", () =>
     const run = host(types)
     await first.query("BEGIN; SELECT n FROM counter")
     await run(increment)
-    await run(Effect.zipRight(send("other"), SqlInbox.flush))
+    await run(Effect.andThen(send("other"), SqlInbox.flush))
     await first.query(await statementOf("order"))
     await first.query("COMMIT")
     expect(await run(delivered)).toEqual(["other", "order"])

@@ -11,7 +11,7 @@ import { databases, increment, transaction, until, withSql } from "./live.js"
 const Ledger = puppet("Ledger")
 const Pay = Task.make("Pay", { payload: {}, retry: Schedule.recurs(5) })
 const withoutPolls = SqlInbox.actor({ pollInterval: "1 hour" })
-const afterFirstPoll = Effect.zipRight(SqlInbox.flush, Effect.sleep(1_000))
+const afterFirstPoll = Effect.andThen(SqlInbox.flush, Effect.sleep(1_000))
 
 describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
   const open = databases()
@@ -53,7 +53,7 @@ describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
       part: DurableActor.transaction([DurableActor.part(Ledger, "part", request("note second"))])
     }
     for (const [id, second] of Object.entries(later)) {
-      await run(Effect.zipRight(transaction(post(Ledger, id, "note first")), second))
+      await run(Effect.andThen(transaction(post(Ledger, id, "note first")), second))
       expect(await run(notes(Ledger, id))).toEqual(["first", "second"])
     }
 

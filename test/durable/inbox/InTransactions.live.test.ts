@@ -1,6 +1,6 @@
 /** Direct calls about executions, from a transaction that has the only connection of the pool. */
-import { Activity } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { Activity } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import { describe, expect, it } from "vitest"
@@ -32,7 +32,7 @@ describe.skipIf(binaries() === undefined)("a call inside a transaction", () => {
     const database = await open()
     const types = [SqlInbox.actor({ pollInterval: "1 hour" }), ActorWorkflows.engine()]
     const run = database.host(types, shipping, { maxConnections })
-    await run(Effect.zipRight(SqlInbox.flush, Effect.sleep(1_000)))
+    await run(Effect.andThen(SqlInbox.flush, Effect.sleep(1_000)))
     return { ...database, run }
   }
 
@@ -81,8 +81,8 @@ describe.skipIf(binaries() === undefined)("a call inside a transaction", () => {
       const [, , answer] = await run(transaction(
         withSql((sql) => sql.unsafe(blinding(name))),
         Effect.promise(() => client.query(statement)),
-        Effect.catchAllDefect(Effect.as(ActorWorkflows.describe(Job, "a"), "found"), Effect.succeed).pipe(
-          Effect.catchAll((error) => Effect.succeed(error.message))
+        Effect.catchDefect(Effect.as(ActorWorkflows.describe(Job, "a"), "found"), Effect.succeed).pipe(
+          Effect.catch((error) => Effect.succeed(error.message))
         ),
         withSql((sql) => sql`SELECT n FROM counter`)
       ))

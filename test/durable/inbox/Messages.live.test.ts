@@ -1,8 +1,8 @@
 /** Messages, starts and signals in the transactions of a real PostgreSQL server. */
-import { DurableDeferred } from "@effect/workflow"
 import { sql as drizzleSql } from "drizzle-orm"
 import { drizzle } from "drizzle-orm/node-postgres"
 import { Effect, Exit, Layer } from "effect"
+import { DurableDeferred } from "effect/workflow"
 import { ActorStore, DurableActor, DurableActors, Task } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import * as SqlInbox from "synod/durable/SqlInbox"
@@ -23,7 +23,7 @@ const Ledger = puppet("Ledger", {
 const Later = Task.make("Later", { payload: {} })
 const refused = /is refused inside a SQL transaction.*Move the call out/
 const send = (words, id = "ann") => SqlInbox.send(Ledger, id, message(words))
-const delivered = (id = "ann") => Effect.zipRight(SqlInbox.flush, notes(Ledger, id))
+const delivered = (id = "ann") => Effect.andThen(SqlInbox.flush, notes(Ledger, id))
 const memory = ActorStore.layerMemoryWith({ partitions: 2 })
 const types = [Ledger, ActorWorkflows.engine(), SqlInbox.actor()]
 
@@ -209,7 +209,7 @@ describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
     const code = Effect.gen(function*() {
       yield* SqlInbox.once("charge", post(Ledger, "ann", "note charged"))
       const again = transaction(post(Ledger, "ann", "note again"))
-      refusals.push(yield* Effect.catchAllDefect(again, ({ message }) => Effect.succeed(message)))
+      refusals.push(yield* Effect.catchDefect(again, ({ message }) => Effect.succeed(message)))
       if (refusals.length === 1) yield* Effect.fail("flaky")
     })
     const run = host([...types, Later.on(() => code)])
@@ -225,7 +225,7 @@ describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
     const serve = ({ sql, start }, text) => {
       const arrived = Effect.repeat(Effect.delay(notes(Ledger, text), 20), { until: (all) => all.length > 0 })
       const node = Layer.provide(DurableActors.layer(types), lasting)
-      return start(sql())(Effect.provide(Effect.zipRight(send("note sent", text), arrived), node))
+      return start(sql())(Effect.provide(Effect.andThen(send("note sent", text), arrived), node))
     }
     await serve(production, "first")
     await expect(serve(bare, "bare")).rejects.toThrow(/cannot read its own.*SYNOD_POSTGRES_SCHEMA/)
@@ -285,7 +285,7 @@ describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
     const { sql, start } = await open()
     const node = Layer.provide(DurableActors.layer(types, { tracing: true }), memory)
     const run = start(Layer.provideMerge(node, sql()))
-    const { traceId } = await run(Effect.withSpan(Effect.zipRight(send("trace"), Effect.currentSpan), "checkout"))
+    const { traceId } = await run(Effect.withSpan(Effect.andThen(send("trace"), Effect.currentSpan), "checkout"))
     expect(await run(delivered())).toEqual([traceId])
   })
 

@@ -1,6 +1,6 @@
 /** Direct calls about executions whose rows still wait in the inbox. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Fiber, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { inTurn } from "synod/durable/inbox/internal/polls"
 import { interruptBody, startBody } from "synod/durable/inbox/internal/workflows"
@@ -69,7 +69,7 @@ story("a poll that takes the start during an interruption sends both", function*
   const database = makeTable(3)
   const a = yield* host("a", shipping(step), { actors: [relayOf(withSlowLookups(database, 500), 200)] })
   yield* Effect.sleep(2_000)
-  const call = yield* Effect.fork(a.run(interrupt()))
+  const call = yield* Effect.forkChild(a.run(interrupt()))
   yield* Effect.sleep(100)
   yield* commitStart(database, "a")
   yield* Fiber.join(call)
@@ -77,8 +77,7 @@ story("a poll that takes the start during an interruption sends both", function*
 })
 
 story("a direct execute follows the committed start and interruption", function*({ host, log, step }) {
-  const Pay = Workflow.make({
-    name: "Pay",
+  const Pay = Workflow.make("Pay", {
     payload: { cents: Schema.Number },
     idempotencyKey: () => "order",
     success: Schema.Number
@@ -90,7 +89,7 @@ story("a direct execute follows the committed start and interruption", function*
   const first = yield* startBody(Job, { id: "a" })
   database.add(first.body, yield* interruptBody(Job, "a"), (yield* startBody(Pay, { cents: 1 })).body)
   expect([yield* a.run(finish()), log]).toEqual(["interrupted", []])
-  const refusal = yield* a.run(Effect.catchAllDefect(Pay.execute({ cents: 2 }), Effect.succeed))
+  const refusal = yield* a.run(Effect.catchDefect(Pay.execute({ cents: 2 }), Effect.succeed))
   expect([refusal.message, yield* a.run(Pay.execute({ cents: 1 }))]).toEqual([
     expect.stringMatching(/another payload/),
     1
@@ -147,7 +146,7 @@ story("lookups share their reads, use one connection, and hold up no row", funct
   const slow = withSlowLookups(database, 1_000)
   const a = yield* host("a", [], { actors: [Ledger, relayOf(slow)] })
   yield* Effect.sleep(2_000)
-  const calls = yield* Effect.fork(a.run(together(range(300), (n) => notesAfterDelivery(`${n}`))))
+  const calls = yield* Effect.forkChild(a.run(together(range(300), (n) => notesAfterDelivery(`${n}`))))
   yield* Effect.sleep(100)
   database.add(yield* row("ann", "beside"))
   expect(yield* Effect.delay(a.run(notes(Ledger, "ann")), 500)).toEqual(["beside"])
@@ -159,7 +158,7 @@ story("a lookup joins no read that has begun before it", function*({ host }) {
   const database = makeTable()
   const a = yield* host("a", [], { actors: [Ledger, relayOf(withSlowLookups(database, 500), never)] })
   yield* Effect.sleep(2_000)
-  yield* Effect.fork(a.run(notesAfterDelivery("ann")))
+  yield* Effect.forkChild(a.run(notesAfterDelivery("ann")))
   yield* Effect.sleep(200)
   database.add(yield* row("ann", "since"))
   expect(yield* a.run(notesAfterDelivery("ann"))).toEqual(["since"])

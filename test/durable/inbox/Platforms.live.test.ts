@@ -11,10 +11,10 @@ import { beforeAll, describe, expect, it, onTestFinished, vi } from "vitest"
 import { freePort } from "../../../benchmarks/harness/Ports.js"
 import { binaries, start as startPostgres } from "../../../benchmarks/suites/commit/postgres.js"
 import { built } from "../../cli/support.js"
-import { repository } from "../../edition/repository.js"
 import { childFlags } from "../../flags.js"
 import { loopback } from "../../network/certificates.js"
 import { programOf } from "../../program.js"
+import { repository } from "../../repository.js"
 import { blockOf, compilePage } from "./shopPage.js"
 
 const sleep = (millis) => new Promise((resolve) => setTimeout(resolve, millis))

@@ -1,6 +1,6 @@
 /** The permits for the application's pool, on virtual time. */
-import { Activity } from "@effect/workflow"
 import { Effect, Fiber, Layer, Schema } from "effect"
+import { Activity } from "effect/workflow"
 import { DurableActors, Task } from "synod"
 import { withFiber } from "synod/actor/internal/fiber"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -17,7 +17,7 @@ const shareOf = function*({ host }, poolSize) {
   const share = new PoolShare(poolSize)
   const begun = []
   const use = (name, effect) => share.withPermit(env, Effect.suspend(() => (begun.push(name), effect)))
-  const fork = (effect) => Effect.zipLeft(Effect.fork(effect), Effect.sleep(1))
+  const fork = (effect) => Effect.tap(Effect.forkChild(effect), Effect.sleep(1))
   return { begun, fork, use }
 }
 
@@ -47,7 +47,7 @@ story("work that has a permit never waits for a second one", function*(stage) {
   const { begun, fork, use } = yield* shareOf(stage, 2)
   const other = yield* shareOf(stage, 1)
   const holder = yield* fork(other.use("holder", Effect.never))
-  const forked = Effect.flatMap(Effect.fork(use("forked", use("inner", Effect.void))), Fiber.join)
+  const forked = Effect.flatMap(Effect.forkChild(use("forked", use("inner", Effect.void))), Fiber.join)
   yield* fork(use("outer", Effect.all([use("nested", Effect.void), forked, other.use("other pool", Effect.void)])))
   yield* fork(use("next", Effect.void))
   yield* Effect.sleep(100)
@@ -68,7 +68,7 @@ story("an attempt with a stream gets one spare permit, and no more", function*(s
   const Export = Task.make("Export", { payload: {} })
   const code = withFiber((fiber) => {
     const running = runningIn(fiber)
-    return Effect.zipRight(share.reserve(running), together(range(5), () => share.withPermit(running.env, statement)))
+    return Effect.andThen(share.reserve(running), together(range(5), () => share.withPermit(running.env, statement)))
   })
   const a = yield* stage.host("a", [Export.on(() => Effect.scoped(code))])
   yield* a.run(Task.add(Export, {}))
@@ -78,8 +78,8 @@ story("an attempt with a stream gets one spare permit, and no more", function*(s
 
 story("a fiber that outlives its permit is limited again", function*(stage) {
   const { begun, fork, use } = yield* shareOf(stage, 2)
-  const child = Effect.zipRight(use("within", Effect.sleep(200)), use("afterwards", Effect.void))
-  yield* fork(use("parent", Effect.zipRight(Effect.forkDaemon(child), Effect.sleep(100))))
+  const child = Effect.andThen(use("within", Effect.sleep(200)), use("afterwards", Effect.void))
+  yield* fork(use("parent", Effect.andThen(Effect.forkDetach(child), Effect.sleep(100))))
   yield* fork(use("waiter", Effect.sleep(500)))
   yield* Effect.sleep(150)
   expect(begun).toEqual(["parent", "within"])

@@ -1,7 +1,7 @@
 /** Background work changes a table of a real PostgreSQL server exactly once. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
-import { Activity, Workflow } from "@effect/workflow"
 import { Context, Effect, Layer, Schedule, Schema, Stream } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import { Activity, Workflow } from "effect/workflow"
 import { ActorStore, DurableActor, DurableActors, Task } from "synod"
 import { withFiber } from "synod/actor/internal/fiber"
 import * as ActorQueues from "synod/durable/ActorQueues"
@@ -10,7 +10,7 @@ import { exactlyOnceOn, sweep } from "synod/durable/inbox/internal/receipts"
 import { receiptTableOf } from "synod/durable/inbox/internal/ReceiptTable"
 import { runningIn } from "synod/durable/inbox/internal/work"
 import * as SqlInbox from "synod/durable/SqlInbox"
-import { edition } from "synod/edition/Workflows"
+import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { binaries } from "../../../benchmarks/suites/commit/postgres.js"
 import { call, deadLetters, notes, puppet, work } from "../actors/stage.js"
@@ -47,7 +47,7 @@ const sweepNow = withSql((sql) =>
 )
 
 /** Lets the time until the next review pass. */
-const review = Effect.zipRight(statement("UPDATE synod_inbox.receipts SET review_at = now()"), sweepNow)
+const review = Effect.andThen(statement("UPDATE synod_inbox.receipts SET review_at = now()"), sweepNow)
 
 const workerOf = (job, options = {}) =>
   puppet("Worker", {
@@ -77,7 +77,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
 
   it("lets a job change a table once through its attempts, its dead letter and its retry, and then goes", async () => {
     const { counter, host, rows } = await open()
-    const failing = SqlInbox.once("undone", Effect.zipRight(increment, Effect.fail("refused")))
+    const failing = SqlInbox.once("undone", Effect.andThen(increment, Effect.fail("refused")))
     const job = Effect.all([count, Effect.flip(failing), flaky(2)])
     const Worker = workerOf(job, { jobOptions: { Work: { retry: Schedule.recurs(1) } } })
     const run = host([Worker, ...all])
@@ -96,7 +96,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
   it("lasts while its task awaits a retry as a row, and goes with the task", async () => {
     const { counter, host, rows } = await open()
     const Count = Task.make("Count", { payload: {}, retry: Schedule.spaced("1 hour") })
-    const run = host([Count.on(() => Effect.zipRight(count, Effect.fail("down"))), ...all])
+    const run = host([Count.on(() => Effect.andThen(count, Effect.fail("down"))), ...all])
     await run(Task.add(Count, {}, { key: "k" }))
     const jobs = Effect.map(DurableActors.DurableActors, (node) => node.figures().jobs)
     await until(async () => expect([await counter(), await run(jobs)]).toEqual([1, 0]))
@@ -214,7 +214,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     const run = host(
       all,
       body(function*() {
-        return yield* Activity.retry(Effect.zipRight(step("reserve", add("reserve", 1)), charge), { times: 1 })
+        return yield* Activity.retry(Effect.andThen(step("reserve", add("reserve", 1)), charge), { times: 1 })
       })
     )
     expect([await run(finish()), await counter()]).toEqual(["charge", 1])
@@ -242,14 +242,14 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     const { counter, host } = await open()
     for (const run of [host(all), host(all)]) {
       const queue = await run(PersistedQueue.make({ name: "mail", schema: Schema.String }))
-      await run(Effect.zipRight(queue.offer("hello", { id: "a" }), queue.take(() => count)))
+      await run(Effect.andThen(queue.offer("hello", { id: "a" }), queue.take(() => count)))
     }
     expect(await counter()).toBe(2)
   })
 
   it("does not report success for a transaction that a caught error has aborted", async () => {
     const { counter, host } = await open()
-    const broken = Effect.zipRight(increment, Effect.ignore(withSql((sql) => sql`SELECT 1 / 0`)))
+    const broken = Effect.andThen(increment, Effect.ignore(withSql((sql) => sql`SELECT 1 / 0`)))
     const run = host(all, only(SqlInbox.once("count", broken)))
     expect(await run(finish())).toMatch(/^died/)
     expect(await counter()).toBe(0)
@@ -257,7 +257,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
 
   it("lasts through the retries of an activity, and until its execution has completed", async () => {
     const { counter, host, rows } = await open()
-    const ship = step("ship", Effect.zipRight(count, flaky(2)))
+    const ship = step("ship", Effect.andThen(count, flaky(2)))
     const run = host(
       all,
       body(function*() {
@@ -270,7 +270,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     await until(async () => expect(await run(stateOf())).toMatchObject({ status: "waiting" }))
     await run(review)
     expect([await counter(), await rows("receipts")]).toEqual([2, 2])
-    await run(Effect.zipRight(signal("delivered"), finish()))
+    await run(Effect.andThen(signal("delivered"), finish()))
     await run(review)
     expect(await rows("receipts")).toBe(0)
   })
@@ -306,13 +306,13 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     const run = host(all)
     const queue = await run(PersistedQueue.make({ name: "mail", schema: Schema.String }))
     await run(queue.offer("hello", { id: "a" }))
-    await run(Effect.flip(queue.take(() => Effect.zipRight(count, Effect.fail("flaky")))))
+    await run(Effect.flip(queue.take(() => Effect.andThen(count, Effect.fail("flaky")))))
     await run(review)
     expect([await counter(), await rows("receipts")]).toEqual([1, 1])
     await run(queue.take(() => count))
     await run(review)
     expect([await counter(), await rows("receipts")]).toEqual([1, 0])
-    await run(Effect.zipRight(queue.offer("hello", { id: "b" }), queue.take(() => count)))
+    await run(Effect.andThen(queue.offer("hello", { id: "b" }), queue.take(() => count)))
     expect(await counter()).toBe(2)
   })
 
@@ -322,13 +322,13 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     const changes = {
       loop: Effect.all([count, count]),
       concurrent: Effect.all([count, count], { concurrency: 2 }),
-      retried: Effect.retry(SqlInbox.once("count", Effect.zipRight(increment, inner)), { times: 1 }),
+      retried: Effect.retry(SqlInbox.once("count", Effect.andThen(increment, inner)), { times: 1 }),
       nested: Effect.retry(transaction(count, outer), { times: 1 })
     }
     const run = host(
       all,
       body(function*(id) {
-        return yield* step("ship", Effect.catchAllCause(changes[id], (cause) => Effect.fail(String(cause))))
+        return yield* step("ship", Effect.catchCause(changes[id], (cause) => Effect.fail(String(cause))))
       })
     )
     const refusal = expect.stringMatching(/is used twice.*Give each change its own name/)
@@ -348,7 +348,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
       const begun = gate()
       const Ship = Task.make("Ship", { payload: {} })
       let ends = 0
-      const change = Effect.zipRight(begun.pass, SqlInbox.once("ship", increment, { isolation }))
+      const change = Effect.andThen(begun.pass, SqlInbox.once("ship", increment, { isolation }))
       const ship = Effect.uninterruptible(Effect.ensuring(change, Effect.sync(() => ends++)))
       const run = host([Ship.on(() => ship), SqlInbox.actor({ pollInterval: "1 hour" })])
       await run(Effect.forEach(["kept", "cancelled"], (key) => Task.add(Ship, {}, { key, serialKey: key })))
@@ -382,7 +382,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
       let holding = 0
       const change = Effect.acquireUseRelease(
         Effect.sync(() => inside.push(++holding)),
-        () => Effect.zipRight(first.pass, increment),
+        () => Effect.andThen(first.pass, increment),
         () => Effect.sync(() => holding--)
       )
       const ask = Effect.suspend(() => (asked++, Effect.orDie(SqlInbox.once("count", change))))
@@ -408,7 +408,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
       (sql, text) => Effect.scoped(Effect.flatMap(sql.reserve, (one) => one.executeRaw(text, [])))
     ],
     ["streams", (sql, text) => Stream.runDrain(sql.unsafe(text).stream)],
-    ["transactions", (sql, text) => sql.withTransaction(Effect.zipRight(sql`SELECT 1`, sql.unsafe(text)))]
+    ["transactions", (sql, text) => sql.withTransaction(Effect.andThen(sql`SELECT 1`, sql.unsafe(text)))]
   ])("leaves the application its part of the pool during plain %s of jobs", async (_, runOn) => {
     const { client, counter, host } = await open()
     let asked = 0
@@ -433,7 +433,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     const job = withSql((sql) =>
       Effect.gen(function*() {
         const update = sql`UPDATE counter SET n = n + 1`
-        yield* Effect.ignore(sql.withTransaction(Effect.zipRight(update, Effect.fail("declined"))))
+        yield* Effect.ignore(sql.withTransaction(Effect.andThen(update, Effect.fail("declined"))))
         const select = sql`SELECT 1 AS ${sql("one")}`
         yield* Stream.runForEach(
           select.stream,
@@ -454,7 +454,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     const conflict = statement(
       "DO $$ BEGIN IF EXISTS (SELECT FROM closed) THEN RAISE serialization_failure; END IF; END $$"
     )
-    const opening = Effect.zipRight(count, statement("DELETE FROM closed"))
+    const opening = Effect.andThen(count, statement("DELETE FROM closed"))
     const run = host(
       all,
       body(function*(id) {
@@ -479,7 +479,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
       CREATE TRIGGER hold BEFORE INSERT ON synod_inbox.receipts FOR EACH STATEMENT EXECUTE FUNCTION hold()`)
       const [winner, loser] = [gate(), gate()]
       const winning = asRival(Effect.all([statement("LOCK held"), increment, winner.pass]))
-      const run = host(all, only(Effect.all([winning, Effect.zipRight(loser.pass, count)], { concurrency: 2 })))
+      const run = host(all, only(Effect.all([winning, Effect.andThen(loser.pass, count)], { concurrency: 2 })))
       const result = run(finish())
       await until(() => expect(winner.waiting).toBe(1))
       loser.open()
@@ -507,7 +507,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     const note = Effect.map(valueOf("current_setting('transaction_isolation')"), (level) => levels.push(level))
     const serializable = SqlInbox.once("book", note, { isolation: "serializable" })
     const changes = {
-      chosen: Effect.zipRight(serializable, SqlInbox.once("plain", note)),
+      chosen: Effect.andThen(serializable, SqlInbox.once("plain", note)),
       late: SqlInbox.once("book", statement("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")),
       nested: transaction(serializable),
       unknown: SqlInbox.once("book", note, { isolation: "serializable; COMMIT" })
@@ -574,7 +574,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
       name: "ship",
       success: Schema.String,
       error: Schema.String,
-      execute: Effect.zipLeft(Effect.orDie(next), first),
+      execute: Effect.tap(Effect.orDie(next), first),
       annotations
     })
     const results = []
@@ -620,11 +620,11 @@ describe.skipIf(binaries() === undefined)("a start from the inbox", () => {
         return yield* wait("paid")
       }, Order)
     )
-    const place = Effect.zipRight(SqlInbox.start(Order, { id }), SqlInbox.flush)
+    const place = Effect.andThen(SqlInbox.start(Order, { id }), SqlInbox.flush)
     await run(Effect.all([place, place, signal("paid", "paid", id, Order), finish(id, Order), start(id, Order)]))
     await run(place)
     expect(logged(/start was refused/)).toEqual([])
-    await run(Effect.zipRight(SqlInbox.start(Order, { id: "other" }), SqlInbox.flush))
+    await run(Effect.andThen(SqlInbox.start(Order, { id: "other" }), SqlInbox.flush))
     expect(logged(/start was refused.*IgnoredOrder.*another payload/)).toHaveLength(1)
   })
 })

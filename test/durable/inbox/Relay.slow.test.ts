@@ -193,7 +193,7 @@ story("a call does not wait for the rows that commit after it", function*({ host
   const a = yield* host("a", [Ledger, relayOf(database)])
   const later = yield* bodyOf(Ledger, "ann", message("pass"))
   database.add(yield* row("ann", "before"))
-  yield* Effect.fork(Effect.forever(Effect.delay(Effect.sync(() => database.add(later)), 2)))
+  yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.sync(() => database.add(later)), 2)))
   expect(yield* a.run(notesAfterDelivery("ann"))).toEqual(["before"])
 })
 
@@ -251,7 +251,7 @@ officeStory(
     const web = yield* office.caller("web")
     yield* Effect.sleep(1_000)
     const commit = (id) => Effect.map(startBody(Job, { id }), (start) => database.add(start.body))
-    const after = (id, call) => Effect.zipRight(commit(id), web.run(call))
+    const after = (id, call) => Effect.andThen(commit(id), web.run(call))
 
     expect(yield* after("described", ActorWorkflows.describe(Job, "described"))).toMatchObject({
       idempotencyKey: "described"

@@ -1,6 +1,6 @@
 /** An application with its own table in PostgreSQL. The store of its actors is elsewhere, in memory. */
-import * as SqlClient from "@effect/sql/SqlClient"
 import { Effect, Layer, ManagedRuntime, Redacted } from "effect"
+import * as SqlClient from "effect/sql/SqlClient"
 import { Client } from "pg"
 import { ActorStore, DurableActors } from "synod"
 import * as PostgresClient from "synod/durable/PostgresClient"

@@ -15,12 +15,12 @@ export const relayOf = ({ table }, intervalMillis = 50) => relayOn(Effect.succee
 
 /** The notes that an actor has after `deliverWaiting`. */
 export const notesAfterDelivery = (id) =>
-  Effect.zipRight(
+  Effect.andThen(
     Effect.flatMap(DurableActors.DurableActors, (node) => deliverWaiting(node, Ledger.name, id)),
     notes(Ledger, id)
   )
 
-const below = (limit) => Random.nextIntBetween(0, limit)
+const below = (limit) => Random.nextIntBetween(0, limit, { halfOpen: true })
 const pause = (most) => Effect.flatMap(below(most), Effect.sleep)
 const ids = ["ann", "bob", "eve"]
 
@@ -48,7 +48,7 @@ const callAfterCommits = (node, inserted) =>
   Effect.gen(function*() {
     const id = ids[yield* below(ids.length)]
     const before = inserted.filter((one) => one.id === id && one.transaction.isCommitted).map(({ text }) => text)
-    const answer = yield* node.run(Effect.catchAll(notesAfterDelivery(id), () => Effect.succeed(undefined)))
+    const answer = yield* node.run(Effect.catch(notesAfterDelivery(id), () => Effect.succeed(undefined)))
     if (answer !== undefined) expect(answer).toEqual(expect.arrayContaining(before))
     return answer !== undefined
   })
@@ -63,7 +63,7 @@ const disturb = (cluster, nodes, restart) =>
       yield* pause(3_000)
       return yield* cluster.heal
     }
-    if (kind === 1) return yield* Effect.zipRight(node.pause, Effect.zipRight(pause(3_000), node.resume))
+    if (kind === 1) return yield* Effect.andThen(node.pause, Effect.andThen(pause(3_000), node.resume))
     yield* kind === 2 ? node.kill : node.stop
     yield* pause(1_000)
     yield* restart(node)
@@ -83,14 +83,14 @@ export function* underFaults({ caller, cluster, host }) {
   const inserted = []
 
   database.faults.rate = [0, 0.02, 0.1][yield* below(3)]
-  const clients = yield* Effect.fork(together(
+  const clients = yield* Effect.forkChild(together(
     range(3),
     (client) =>
-      Effect.forEach(range(8), (n) => Effect.zipRight(pause(1_500), transact(database, `${client}.${n}`, inserted)))
+      Effect.forEach(range(8), (n) => Effect.andThen(pause(1_500), transact(database, `${client}.${n}`, inserted)))
   ))
-  const calls = yield* Effect.fork(together(
+  const calls = yield* Effect.forkChild(together(
     range(2),
-    () => Effect.forEach(range(10), () => Effect.zipRight(pause(1_500), callAfterCommits(web, inserted)))
+    () => Effect.forEach(range(10), () => Effect.andThen(pause(1_500), callAfterCommits(web, inserted)))
   ))
   for (const _ of range(4)) yield* disturb(cluster, nodes, start)
   yield* Fiber.join(clients)

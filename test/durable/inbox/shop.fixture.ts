@@ -1,6 +1,6 @@
 /** An instance of the application in the manual. Its argument is the module `shop.ts` of that page. */
-import * as SqlClient from "@effect/sql/SqlClient"
 import { Effect, ManagedRuntime } from "effect"
+import * as SqlClient from "effect/sql/SqlClient"
 import { createServer } from "node:http"
 import process from "node:process"
 import { DurableActors } from "synod"
@@ -12,12 +12,12 @@ const runtime = ManagedRuntime.make(main)
 const decline = (id) =>
   Effect.flatMap(
     SqlClient.SqlClient,
-    (sql) => sql.withTransaction(Effect.zipRight(placeOrder(id), Effect.fail("declined")))
+    (sql) => sql.withTransaction(Effect.andThen(placeOrder(id), Effect.fail("declined")))
   )
 
 const server = createServer(async (request, response) => {
   const [, action, id] = request.url!.split("/")
-  const answer = Effect.match(Effect.catchAllDefect(action === "decline" ? decline(id) : placeOrder(id), Effect.fail), {
+  const answer = Effect.match(Effect.catchDefect(action === "decline" ? decline(id) : placeOrder(id), Effect.fail), {
     onSuccess: () => "placed",
     onFailure: (error) => error === "declined" ? error : `${codeOf(error)}: ${reasonOf(error)}`
   })

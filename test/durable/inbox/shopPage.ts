@@ -3,10 +3,10 @@ import assert from "node:assert/strict"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
-import { edition } from "synod/edition/Workflows"
+import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { codeForEffect3 } from "../../../scripts/package/effect3.mjs"
-import { repository } from "../../edition/repository.js"
 import { programOf } from "../../program.js"
+import { repository } from "../../repository.js"
 
 const page = readFileSync(join(repository, "docs/guide/your-application.md"), "utf8")
 

@@ -15,8 +15,8 @@ export const makeTable = (latency = 21, now = () => 0) => {
     Random.next,
     (chance) => chance < faults.rate ? Effect.fail(new Error("the connection is lost")) : Effect.void
   )
-  const leg = Effect.zipRight(delay, mayFail)
-  const statement = (run) => Effect.zipLeft(Effect.zipRight(leg, Effect.sync(run)), leg)
+  const leg = Effect.andThen(delay, mayFail)
+  const statement = (run) => Effect.tap(Effect.andThen(leg, Effect.sync(run)), leg)
 
   const add = (...bodies) => {
     const transaction = messages.begin()

@@ -2,7 +2,7 @@
 import { Clock, Effect } from "effect"
 import { Task } from "synod"
 import { addTaskBody } from "synod/durable/inbox/internal/tasks"
-import * as Clocks from "synod/edition/Clocks"
+import * as Clocks from "synod/time/Clocks"
 import { expect } from "vitest"
 import { range, story } from "../actors/stage.js"
 import { relayOf } from "../inbox/relay.js"

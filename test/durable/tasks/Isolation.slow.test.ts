@@ -4,6 +4,8 @@ import { DurableActor, DurableActors, Task } from "synod"
 import { repairTasks } from "synod/durable/actors/internal/operations/repairTasks"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import { describe, expect } from "vitest"
+import * as OldEffect from "../../old/Effect.js"
+import * as OldSchedule from "../../old/Schedule.js"
 import { operator } from "../actors/cronTasks.js"
 import { deadLetters, notes, range, story } from "../actors/stage.js"
 import { Ledger, relayOf, row } from "../inbox/relay.js"
@@ -54,7 +56,7 @@ describe("the inbox", () => {
   })
 
   story("keeps tasks with equal delays in order while their shard is paused", function*({ host }) {
-    const clock = yield* Effect.clockWith(Effect.succeed)
+    const clock = yield* OldEffect.clockWith(Effect.succeed)
     const database = makeTable(21, () => clock.unsafeCurrentTimeMillis())
     const p = probe()
     const a = yield* host("a", [...p.types, relayOf(database)])
@@ -108,17 +110,17 @@ describe("after a deploy, a Schedule has counted each earlier error as it was", 
   }
   for (const [name, [free, costly, isFree]] of Object.entries(kinds)) {
     story(`by ${name}`, function*({ host }) {
-      const retry = Schedule.identity().pipe(
-        Schedule.addDelay(() => 60_000),
-        Schedule.reduce(0, (count, error) => count + (isFree(error) ? 0 : 1)),
-        Schedule.whileOutput((count) => count < 3)
+      const retry = OldSchedule.identity().pipe(
+        OldSchedule.addDelay(() => 60_000),
+        OldSchedule.reduce(0, (count, error) => count + (isFree(error) ? 0 : 1)),
+        OldSchedule.whileOutput((count) => count < 3)
       )
       const attemptsWith = function*(hasDeploy, node) {
         const p = probe({ retry }, (_, attempt) => Effect.fail(attempt < 4 ? free : costly))
         let a = yield* host(node, p.types)
         yield* a.run(p.add("hook"))
         yield* sleep(150_000)
-        if (hasDeploy) a = yield* Effect.zipRight(a.stop, host(`${node}2`, p.types))
+        if (hasDeploy) a = yield* Effect.andThen(a.stop, host(`${node}2`, p.types))
         yield* sleep("10 minutes")
         expect((yield* a.run(deadLetters)).length).toBeGreaterThan(0)
         yield* a.stop
@@ -167,7 +169,7 @@ story(
   "an operator cancels a task without a key that has become a dead letter since it was listed",
   function*({ host }) {
     const p = probe(
-      { retry: Schedule.intersect(Schedule.spaced("1 minute"), Schedule.recurs(1)) },
+      { retry: Schedule.max([Schedule.spaced("1 minute"), Schedule.recurs(1)]) },
       () => Effect.fail("down")
     )
     const a = yield* host("a", p.types)

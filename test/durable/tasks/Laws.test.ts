@@ -7,6 +7,7 @@ import { shardOfAdd } from "synod/durable/tasks/internal/calls"
 import { shardOf, shardOfKeys } from "synod/durable/tasks/internal/names"
 import { addOf } from "synod/durable/tasks/internal/options"
 import { describe, expect } from "vitest"
+import * as OldSchedule from "../../old/Schedule.js"
 import { it } from "../../simulated.js"
 import { operator } from "../actors/cronTasks.js"
 import { deadLetters, range, story, together } from "../actors/stage.js"
@@ -16,7 +17,7 @@ import { keysOfOneShard, probe } from "./world.js"
 const { sleep } = Effect
 const slow = (...texts) => (text) => sleep(texts.includes(text) ? 10_000 : 10)
 const failing = (...texts) => (text) => texts.includes(text) ? Effect.fail("the provider is down") : Effect.void
-const thrice = Schedule.fromDelays(10_000, 10_000)
+const thrice = OldSchedule.fromDelays(10_000, 10_000)
 const never = Schedule.recurs(0)
 const serialKey = "ann"
 
@@ -25,7 +26,7 @@ describe("law 1: an accepted task runs at least once, and never early", () => {
     const times = new Map()
     const p = probe(
       {},
-      (text) => Effect.zipRight(Effect.map(Clock.currentTimeMillis, (now) => times.set(text, now)), sleep(500))
+      (text) => Effect.andThen(Effect.map(Clock.currentTimeMillis, (now) => times.set(text, now)), sleep(500))
     )
     const [a, b] = [yield* host("a", p.types), yield* host("b", p.types)]
     const start = yield* Clock.currentTimeMillis
@@ -42,7 +43,7 @@ describe("law 1: an accepted task runs at least once, and never early", () => {
   story("and two equal additions are two tasks", function*({ host }) {
     const p = probe()
     const a = yield* host("a", p.types)
-    yield* a.run(Effect.zipRight(p.add("x"), p.add("x")))
+    yield* a.run(Effect.andThen(p.add("x"), p.add("x")))
     yield* sleep(100)
     expect(p.ended).toEqual(["x", "x"])
     expect(new Set(p.keys).size).toBe(2)
@@ -88,7 +89,7 @@ describe("law 3: if that task is running, the latest addition follows it", () =>
   story("after its success", function*({ host }) {
     const p = probe({}, slow("1"))
     const a = yield* host("a", p.types)
-    for (const text of ["1", "2", "3"]) yield* Effect.zipRight(a.run(p.add(text, { key: "k" })), sleep(100))
+    for (const text of ["1", "2", "3"]) yield* Effect.andThen(a.run(p.add(text, { key: "k" })), sleep(100))
     yield* sleep(11_000)
     expect([p.begun, p.ended, p.load.most]).toEqual([["1", "3"], ["1", "3"], 1])
   })
@@ -96,7 +97,7 @@ describe("law 3: if that task is running, the latest addition follows it", () =>
   story("in place of its retry", function*({ host }) {
     const p = probe({ retry: Schedule.spaced(1) }, (text) => Effect.delay(failing("1")(text), 500))
     const a = yield* host("a", p.types)
-    for (const text of ["1", "2"]) yield* Effect.zipRight(a.run(p.add(text, { key: "k" })), sleep(100))
+    for (const text of ["1", "2"]) yield* Effect.andThen(a.run(p.add(text, { key: "k" })), sleep(100))
     yield* sleep(5_000)
     expect(p.begun).toEqual(["1", "2"])
   })
@@ -143,7 +144,7 @@ describe("law 6: cancelling interrupts the attempt, whose finalizers end before 
   const lingering = (text) => text === "first" ? Effect.ensuring(Effect.never, sleep(8_000)) : Effect.void
   const options = { handoverTimeout: 20_000 }
   const begin = (p, node) =>
-    node.run(Effect.forEach(["first", "second"], (key) => Effect.zipRight(p.add(key, { key, serialKey }), sleep(50))))
+    node.run(Effect.forEach(["first", "second"], (key) => Effect.andThen(p.add(key, { key, serialKey }), sleep(50))))
 
   story("at its host", function*({ host }) {
     const p = probe({}, lingering)
@@ -258,7 +259,7 @@ describe("law 2: a task that was replaced while it waited for the inbox does not
       yield* sleep(2_000)
       database.faults.rate = 1
       for (const [text, key] of [["1", "k"], ["2", "k"], ["other", "l"]]) {
-        yield* Effect.zipRight(a.run(addAtShard(p, text, key)), sleep(100))
+        yield* Effect.andThen(a.run(addAtShard(p, text, key)), sleep(100))
       }
       database.faults.rate = 0
       if (ending === "kill") yield* a.kill
@@ -321,7 +322,7 @@ describe("law 9: an at-most-once task never begins twice", () => {
 })
 
 story("law 10: describe reports the state of a key", function*({ host }) {
-  const work = (text) => Effect.zipRight(sleep(1_000), failing("bad")(text))
+  const work = (text) => Effect.andThen(sleep(1_000), failing("bad")(text))
   const p = probe({ concurrency: 1, retry: thrice, retention: "1 minute" }, work)
   const a = yield* host("a", p.types)
   yield* a.run(Effect.gen(function*() {
@@ -335,7 +336,7 @@ story("law 10: describe reports the state of a key", function*({ host }) {
     expect(yield* p.describe("k")).toEqual({ _tag: "Running", isFollowed: false })
     while ((yield* p.status("k")) === "Running") yield* sleep(1)
     expect(yield* p.status("k")).toBe("Succeeded")
-    yield* Effect.zipRight(p.add("good", { key: "k" }), sleep(100))
+    yield* Effect.andThen(p.add("good", { key: "k" }), sleep(100))
     yield* p.add("bad", { key: "k" })
     expect(yield* p.describe("k")).toEqual({ _tag: "Running", isFollowed: true })
     yield* sleep(3_000)
@@ -391,7 +392,7 @@ describe("law 13: a task that is given up becomes a dead letter", () => {
     for (const key of [undefined, "added", "cancelled"]) yield* a.run(p.add("bad", { key }))
     yield* sleep(100)
     expect(yield* a.run(deadLetters)).toHaveLength(3)
-    yield* a.run(Effect.zipRight(p.add("good", { key: "added", after: "1 day" }), p.cancel("cancelled")))
+    yield* a.run(Effect.andThen(p.add("good", { key: "added", after: "1 day" }), p.cancel("cancelled")))
     expect(yield* a.run(deadLetters)).toHaveLength(1)
   })
 

@@ -23,7 +23,7 @@ const backlogs = Effect.map(
 
 describe("a failing task", () => {
   story("has its keys in the log and among the stuck work", function*({ host, logged }) {
-    const p = probe({ retry: Schedule.intersect(Schedule.spaced(1_000), Schedule.recurs(5)) }, () => Effect.fail("no"))
+    const p = probe({ retry: Schedule.max([Schedule.spaced(1_000), Schedule.recurs(5)]) }, () => Effect.fail("no"))
     const a = yield* host("a", p.types)
     yield* a.run(p.add("x", { key: "k\n1", serialKey }))
     yield* sleep(3_500)
@@ -71,7 +71,7 @@ describe("a failing task", () => {
     const c = yield* caller("c", [puppet("Other")])
     expect((yield* c.run(letters(`the key "k1"`))).map(({ task }) => task)).toEqual([{ key: "k1" }])
     expect(yield* c.run(letters(`the task "Probe"`))).toHaveLength(2)
-    const { causes } = yield* a.run(Effect.zipRight(report, Effect.delay(report, 1_000)))
+    const { causes } = yield* a.run(Effect.andThen(report, Effect.delay(report, 1_000)))
     expect(causes.groups).toMatchObject([{ name: "Probe", task: {}, count: 2, example: "k10" }])
   })
 })

@@ -1,5 +1,5 @@
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Layer, Schedule, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { ActorChange, DurableActor, DurableActors, Task } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { shardOf } from "synod/durable/tasks/internal/names"
@@ -97,8 +97,8 @@ describe("an addition is recognized when its work is retried", () => {
 
   story("in an activity", function*({ start }) {
     const p = probe()
-    const Flow = Workflow.make({ name: "Flow", payload: { id: Schema.String }, idempotencyKey: ({ id }) => id })
-    const execute = Effect.catchAll(failsTwice(p), () => Effect.never)
+    const Flow = Workflow.make("Flow", { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id })
+    const execute = Effect.catch(failsTwice(p), () => Effect.never)
     const layer = Layer.provideMerge(
       Flow.toLayer(() => Activity.make({ name: "add", execute })),
       DurableActors.layer([ActorWorkflows.engine(), ...p.types])

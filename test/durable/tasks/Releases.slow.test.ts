@@ -41,7 +41,7 @@ story("after a rollback, a delayed task waits for the release that has its field
 
 story("a waiting task with a later literal forbids no rollback, and is listed", function*({ host }) {
   const v1 = release({ kind: Schema.Literal("mail") })
-  const v2 = release({ kind: Schema.Literal("mail", "sms") }, {}, true)
+  const v2 = release({ kind: Schema.Literals(["mail", "sms"]) }, {}, true)
   yield* (yield* host("o", v1.types)).stop
   const a = yield* host("a", v2.types)
   for (const kind of ["mail", "sms", "sms"]) yield* a.run(v2.add({ kind }, { serialKey }))
@@ -172,7 +172,7 @@ for (const [name, change] of Object.entries(changes)) {
       DurableActors.DurableActors,
       (node) => call(targetOf(node, type, "0"), add, "execute", { key: "once" })
     )
-    yield* web.run(Effect.zipRight(once, once))
+    yield* web.run(Effect.andThen(once, once))
     yield* sleep(30_000)
     yield* a.stop
     yield* host("b", v2.types)

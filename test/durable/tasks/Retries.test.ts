@@ -1,7 +1,7 @@
 /** Work that is retried adds each task and each item once, and an operator can end work whose outcome is in doubt. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
-import { Activity } from "@effect/workflow"
 import { Effect, Schedule, Schema } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import { Activity } from "effect/workflow"
 import { DurableActors, Task } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { describe, expect } from "vitest"
@@ -12,10 +12,10 @@ import { probe } from "./world.js"
 const Bank = puppet("Bank")
 const queue = PersistedQueue.make({ name: "credits", schema: Schema.String })
 const offer = (text) => Effect.flatMap(queue, (one) => one.offer(text))
-const takeAll = (f) => Effect.forkDaemon(Effect.flatMap(queue, (one) => Effect.forever(Effect.exit(one.take(f)))))
+const takeAll = (f) => Effect.forkDetach(Effect.flatMap(queue, (one) => Effect.forever(Effect.exit(one.take(f)))))
 const causes = Effect.map(deadLetters, (letters) => letters.map(({ cause }) => cause))
 const retryLetter = Effect.flatMap(deadLetters, ([{ key }]) => DurableActors.resend(key))
-const settled = (effect) => Effect.zipLeft(effect, Effect.sleep(10_000))
+const settled = (effect) => Effect.tap(effect, Effect.sleep(10_000))
 const refusal = expect.stringContaining("has not repeated")
 
 /** Gives `f` the number of each attempt, and fails the first. */
@@ -24,7 +24,7 @@ const failingOnce = (f) => {
   return (id = "") =>
     Effect.suspend(() => {
       const n = counts.set(id, (counts.get(id) ?? 0) + 1).get(id)
-      return Effect.zipRight(f(n, id), n === 1 ? Effect.fail("down") : Effect.void)
+      return Effect.andThen(f(n, id), n === 1 ? Effect.fail("down") : Effect.void)
     })
 }
 
@@ -137,7 +137,7 @@ describe("work that succeeds without a later call of an earlier attempt says so,
     let attempts = 0
     const attempt = failingOnce((n) => callsOf(attempts = n))
     const a = yield* host("a", [], { actors: [Bank, ActorQueues.store()] })
-    yield* a.run(settled(Effect.zipRight(offer("x"), takeAll(() => attempt()))))
+    yield* a.run(settled(Effect.andThen(offer("x"), takeAll(() => attempt()))))
     expect([attempts, yield* a.run(causes)]).toEqual([2, inDoubt])
     yield* a.run(settled(retryLetter))
     expect([attempts, yield* a.run(causes)]).toEqual([3, []])

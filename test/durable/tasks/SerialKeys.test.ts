@@ -31,7 +31,7 @@ story("a call without the serial key is refused until the task has ended", funct
   const retry = Schedule.spaced(10_000)
   const p = probe(
     { retry },
-    (_, attempt) => Effect.zipRight(sleep(10_000), attempt > 1 ? Effect.void : Effect.fail("no"))
+    (_, attempt) => Effect.andThen(sleep(10_000), attempt > 1 ? Effect.void : Effect.fail("no"))
   )
   yield* host("a", p.types)
   const web = yield* caller("web", [p.task])

@@ -10,7 +10,7 @@ const SendMail = Task.make("SendMail", { payload })
 
 describe("a task", () => {
   it.effect("gets the services of the layer, and runs under DurableActorTest", () => {
-    class Mails extends Context.Tag("Mails")<Mails, Array<string>>() {}
+    class Mails extends Context.Service<Mails, Array<string>>()("Mails") {}
     const mails: Array<string> = []
     const Greet = Task.make("Greet", { payload: Schema.String })
     const node = ActorNode.layer([Greet.on((name) => Effect.map(Mails, (sent) => sent.push(name)))])

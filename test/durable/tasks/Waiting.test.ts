@@ -3,6 +3,7 @@ import { Clock, Effect, Schedule, Schema } from "effect"
 import { DurableActors, Task } from "synod"
 import { shardOf } from "synod/durable/tasks/internal/names"
 import { describe, expect } from "vitest"
+import * as OldSchedule from "../../old/Schedule.js"
 import { operator } from "../actors/cronTasks.js"
 import { call, deadLetters, notes, puppet, range, story, together } from "../actors/stage.js"
 import { relayOf } from "../inbox/relay.js"
@@ -90,9 +91,8 @@ story("retried dead letters wait as rows, in their order", function*({ host }) {
 
 story("deploys restart neither the attempts nor a Schedule that reads its error", function*({ host }) {
   const seen = []
-  const retry = Schedule.exponential(1_000).pipe(
-    Schedule.intersect(Schedule.recurs(4)),
-    Schedule.whileInput(({ status }) => status !== 410)
+  const retry = Schedule.max([Schedule.exponential(1_000), Schedule.recurs(4)]).pipe(
+    OldSchedule.whileInput(({ status }) => status !== 410)
   )
   const Hook = Task.make("Hook", { payload: {}, retry })
   const types = [Hook.on(function*(_, { attempt }) {
@@ -116,8 +116,8 @@ describe("onGiveUp", () => {
     const log = []
     const Hook = Task.make("Hook", { payload: { text: Schema.String }, retry: Schedule.recurs(1) })
     const note = (line) => Effect.sync(() => log.push(line))
-    const behavior = Hook.on(({ text }) => Effect.zipRight(note(text), unlessGood(text)), {
-      onGiveUp: ({ text }, { cause }) => Effect.zipRight(note(`${text} is given up: ${cause}`), onGiveUp(log))
+    const behavior = Hook.on(({ text }) => Effect.andThen(note(text), unlessGood(text)), {
+      onGiveUp: ({ text }, { cause }) => Effect.andThen(note(`${text} is given up: ${cause}`), onGiveUp(log))
     })
     const add = Effect.forEach(["bad", "good"], (text) => Task.add(Hook, { text }, { serialKey: "ann" }))
     return { add, log, types: [behavior] }
@@ -148,7 +148,7 @@ describe("onGiveUp", () => {
 story("the keys of its calls last while it waits", function*({ host }) {
   const Bank = puppet("Bank")
   const credit = (_, attempt) =>
-    Effect.zipRight(call(Bank, "ann", "note paid"), attempt === 1 ? Effect.fail("x") : Effect.void)
+    Effect.andThen(call(Bank, "ann", "note paid"), attempt === 1 ? Effect.fail("x") : Effect.void)
   const p = probe({ retry: Schedule.spaced("50 hours") }, credit)
   const types = [...p.types, Bank]
   const a = yield* host("a", types, { lostAfter: "4 hours", timeout: "1 hour" })
@@ -179,7 +179,7 @@ describe("an at-most-once task that was cut off does not begin again", () => {
   story("if the next owner cannot read its payload", function*({ host }) {
     const earlier = Task.make("Probe", { payload: { text: Schema.Literal("other") }, atMostOnce: true })
     const rolledBack = [earlier.on(() => Effect.void)]
-    const p = probe({ payload: { text: Schema.Literal("other", "charge") }, atMostOnce: true }, () => Effect.never)
+    const p = probe({ payload: { text: Schema.Literals(["other", "charge"]) }, atMostOnce: true }, () => Effect.never)
     yield* (yield* host("o", rolledBack)).stop
     const a = yield* host("a", p.types)
     yield* a.run(p.add("charge"))

@@ -1,6 +1,6 @@
 /** Activities through many replays, and through long retries. */
-import { Activity } from "@effect/workflow"
 import { Effect } from "effect"
+import { Activity } from "effect/workflow"
 import { expect } from "vitest"
 import { tell } from "../actors/bank.js"
 import { range } from "../actors/stage.js"
@@ -26,7 +26,7 @@ story("parallel activities replay at any concurrency", function*({ host, log, st
 story("calls and transactions take effect once through retries that are days apart", function*({ host, step }) {
   let failures = 2
   const work = Effect.all([pay(5), Effect.orDie(move("bob", "eve", 10))]).pipe(
-    Effect.zipRight(Effect.suspend(() => failures-- > 0 ? Effect.fail("again") : Effect.void))
+    Effect.andThen(Effect.suspend(() => failures-- > 0 ? Effect.fail("again") : Effect.void))
   )
   const layer = body(function*() {
     const once = Effect.tapError(

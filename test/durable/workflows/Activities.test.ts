@@ -1,6 +1,6 @@
 /** A recorded activity never runs again, and its calls of actors take effect once. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { DurableActor, DurableActors } from "synod"
 import { expect } from "vitest"
 import { tell } from "../actors/bank.js"
@@ -38,7 +38,7 @@ story("after a kill only the activity that was running begins again", function*(
 story("equal calls of two activities both take effect, though a replay skips the first", function*({ host, step }) {
   const layer = body(function*() {
     yield* step("first", pay(5))
-    return yield* step("second", Effect.zipRight(pay(5), Effect.sleep(1_000)))
+    return yield* step("second", Effect.andThen(pay(5), Effect.sleep(1_000)))
   })
   const a = yield* host("a", layer, { actors: [Wallet] })
   yield* a.run(start())
@@ -73,7 +73,7 @@ story("a call of an activity outlasts an outage of its actor", function*({ host,
     { actors: [Wallet] }
   )
   const ann = yield* a.run(DurableActor.ref(Wallet, "ann"))
-  yield* a.run(Effect.zipRight(pay(1), DurableActors.pause(ann)))
+  yield* a.run(Effect.andThen(pay(1), DurableActors.pause(ann)))
   yield* a.run(start())
   yield* Effect.sleep("2 minutes")
   expect(JSON.stringify(yield* a.run(Effect.map(DurableActors.DurableActors, (node) => node.report())))).toMatch(
@@ -87,7 +87,7 @@ story("a call of an activity outlasts an outage of its actor", function*({ host,
 story("the body may call no actor, and a compensation's call takes effect once", function*({ host, step }) {
   const layer = body(function*(id) {
     if (id === "direct") yield* pay(1)
-    yield* Workflow.withCompensation(step("hold"), () => Effect.zipRight(pay(5), Effect.sleep(1_000)))
+    yield* Workflow.withCompensation(step("hold"), () => Effect.andThen(pay(5), Effect.sleep(1_000)))
     return yield* Effect.fail("no")
   }, capturing(Job))
   const a = yield* host("a", layer, { actors: [Wallet] })
@@ -141,12 +141,12 @@ story("an activity may wait for a signal, and begins again after a suspension", 
   const a = yield* host(
     "a",
     body(function*() {
-      return yield* step("outer", Effect.zipRight(step("inner"), wait("go")))
+      return yield* step("outer", Effect.andThen(step("inner"), wait("go")))
     })
   )
   yield* a.run(start())
   yield* Effect.sleep(10_000)
   expect(yield* a.run(stateOf())).toMatchObject({ status: "waiting", job: 0 })
-  expect(yield* a.run(Effect.zipRight(signal("go"), finish()))).toBe("go")
+  expect(yield* a.run(Effect.andThen(signal("go"), finish()))).toBe("go")
   expect(log).toEqual(["outer", "inner", "outer"])
 })

@@ -1,6 +1,6 @@
 /** No loop and no value gets a history past its limits, or makes it unreadable. */
-import { DurableDeferred } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { DurableDeferred } from "effect/workflow"
 import { Actor, DurableActor } from "synod/durable"
 import { expect } from "vitest"
 import { range, together } from "../actors/stage.js"

@@ -1,6 +1,6 @@
 /** What runs beside a wait, or in a race, survives a suspension. */
-import { Workflow } from "@effect/workflow"
 import { Cause, Deferred, Effect } from "effect"
+import { Workflow } from "effect/workflow"
 import { expect } from "vitest"
 import { together } from "../actors/stage.js"
 import {
@@ -40,7 +40,7 @@ for (const millis of [300, 3_000]) {
     const a = yield* host(
       "a",
       body(function*() {
-        return yield* race("r", [Effect.zipRight(Effect.delay(undoable("hold"), 50), wait("one")), wait("two")])
+        return yield* race("r", [Effect.andThen(Effect.delay(undoable("hold"), 50), wait("one")), wait("two")])
       })
     )
     yield* a.run(start())
@@ -65,7 +65,7 @@ story("a timeout inside an activity ends its wait for a child", function*({ host
     body(function*() {
       return yield* step(
         "ask",
-        Effect.orElse(Effect.timeout(Child.execute({ id: "c" }), 3_000), () => Effect.succeed("late"))
+        Effect.catch(Effect.timeout(Child.execute({ id: "c" }), 3_000), () => Effect.succeed("late"))
       )
     }),
     body(function*() {
@@ -110,7 +110,7 @@ story(
     const layerOf = (name) =>
       body(function*() {
         yield* race("outer", [
-          Effect.zipRight(race("plain", [step(name), wait("never")]), race("inner", [undoable("hold")]))
+          Effect.andThen(race("plain", [step(name), wait("never")]), race("inner", [undoable("hold")]))
         ])
         yield* wait("go")
         return yield* Effect.fail("no")
@@ -137,7 +137,7 @@ story("a race does not keep a defect", function*({ host }) {
   expect(yield* statusAfter(a, 2_000, "a", Raw)).toBe("succeeded")
 }, { crashes: true })
 
-const daemon = (effect) => Effect.asVoid(Effect.forkDaemon(Effect.interruptible(effect)))
+const daemon = (effect) => Effect.asVoid(Effect.forkDetach(Effect.interruptible(effect)))
 
 for (const millis of [300, 3_000]) {
   story(
@@ -206,7 +206,7 @@ story("a suspension in a compensation runs no earlier one", function*({ host, lo
     "a",
     body(function*() {
       yield* Workflow.withCompensation(step("lock"), () => Effect.sync(() => log.push("unlock")))
-      yield* Workflow.withCompensation(step("pay"), () => Effect.ignore(Effect.zipRight(wait("ok"), step("refund"))))
+      yield* Workflow.withCompensation(step("pay"), () => Effect.ignore(Effect.andThen(wait("ok"), step("refund"))))
       return yield* Effect.fail("no")
     })
   )
@@ -296,7 +296,7 @@ for (const [name, rival] of Object.entries(rivals)) {
   story(
     `an uninterruptible step is finished and compensated beside ${name}`,
     function*({ host, log, step, undoable }) {
-      const work = Effect.zipRight(Effect.sleep(500), Effect.sync(() => log.push("held")))
+      const work = Effect.andThen(Effect.sleep(500), Effect.sync(() => log.push("held")))
       const a = yield* host(
         "a",
         body(function*() {
@@ -318,7 +318,7 @@ story(
     const a = yield* host(
       "a",
       body(function*() {
-        const unlock = step("unlock", Effect.zipRight(Effect.sleep(500), Effect.sync(() => log.push("unlocked"))))
+        const unlock = step("unlock", Effect.andThen(Effect.sleep(500), Effect.sync(() => log.push("unlocked"))))
         yield* Effect.ignore(Effect.timeout(Effect.ensuring(step("work"), Effect.ignore(unlock)), 100))
         return yield* step("end", Effect.sleep(1_000))
       })
@@ -334,7 +334,7 @@ story("a handler gets the same defect of a race in a replay", function*({ host }
     "a",
     body(function*() {
       const dying = race("r", [Effect.suspend(() => Effect.die(Object.assign(new Error("bug"), { code: 7 })))])
-      yield* Effect.catchAllCause(dying, (cause) => Effect.sync(() => seen.push(Cause.squash(cause).code)))
+      yield* Effect.catchCause(dying, (cause) => Effect.sync(() => seen.push(Cause.squash(cause).code)))
       return yield* wait("go")
     }, capturing(Job))
   )

@@ -1,8 +1,8 @@
 /** Any node, any actor and any client of a gateway or a proxy can start an execution, signal it and get its result. */
-import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
-import * as RpcTest from "@effect/rpc/RpcTest"
-import { Workflow, WorkflowEngine, WorkflowProxy, WorkflowProxyServer } from "@effect/workflow"
 import { Effect, Exit, Fiber, Schedule, Schema, Stream } from "effect"
+import * as HttpServerRequest from "effect/http/HttpServerRequest"
+import * as RpcTest from "effect/rpc/RpcTest"
+import { Workflow, WorkflowEngine, WorkflowProxy, WorkflowProxyServer } from "effect/workflow"
 import { Actor, DurableActor } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { makeRoutes } from "synod/durable/gateway/internal/routes/routes"
@@ -32,7 +32,7 @@ story("callers without the workflow's code share one execution, and outwait its 
   const { caller, host, log, step } = office
   const a = yield* host("a", waiting(step))
   const [p, q] = yield* together(["p", "q"], (name) => caller(name))
-  const results = yield* Effect.fork(together([p, q], (node) => node.run(finish())))
+  const results = yield* Effect.forkChild(together([p, q], (node) => node.run(finish())))
   yield* Effect.delay(a.kill, 3_000)
   yield* Effect.delay(host("b", waiting(step)), 20_000)
   yield* q.run(signal("go"))
@@ -45,18 +45,18 @@ story("a caller that gives up, or whose node stops, leaves the execution running
   yield* a.run(Effect.ignore(Effect.timeout(Job.execute({ id: "a" }), 200)))
   // this fiber does not belong to the node, so the stop itself does not interrupt it
   const engine = yield* a.run(Effect.map(WorkflowEngine.WorkflowEngine, (found) => found))
-  const outside = yield* Effect.fork(Effect.provideService(finish(), WorkflowEngine.WorkflowEngine, engine))
+  const outside = yield* Effect.forkChild(Effect.provideService(finish(), WorkflowEngine.WorkflowEngine, engine))
   yield* Effect.delay(a.stop, 3_000)
   expect(yield* Effect.timeout(Fiber.join(outside), 1_000)).toMatch(/^died: .*stop/)
-  expect(yield* (yield* host("b", waiting(step))).run(Effect.zipRight(signal("go"), finish()))).toBe("go")
+  expect(yield* (yield* host("b", waiting(step))).run(Effect.andThen(signal("go"), finish()))).toBe("go")
 }, { crashes: true })
 
 story("suspendedRetrySchedule limits the wait of a caller, and not the execution", function*({ host, log, step }) {
   const Hasty = declare("Hasty", {
-    suspendedRetrySchedule: Schedule.intersect(Schedule.spaced(1_000), Schedule.recurs(3))
+    suspendedRetrySchedule: Schedule.max([Schedule.spaced(1_000), Schedule.recurs(3)])
   })
   const a = yield* host("a", waiting(step, Hasty))
-  const signalAfter = (id, millis) => Effect.fork(a.run(Effect.delay(signal("go", "go", id, Hasty), millis)))
+  const signalAfter = (id, millis) => Effect.forkChild(a.run(Effect.delay(signal("go", "go", id, Hasty), millis)))
   yield* signalAfter("soon", 2_000)
   const late = yield* signalAfter("late", 6_000)
   const outcomes = yield* a.run(together(["soon", "late"], (id) => finish(id, Hasty)))
@@ -99,7 +99,7 @@ story("a handler starts one execution, however often its step is repeated", func
   // the start is a call of another actor, so the crash has not undone it
   expect(yield* a.run(stateOf())).toBeDefined()
   expect(yield* a.run(call(Shop, "s", "order a"))).toBe("ordered")
-  expect(yield* a.run(Effect.zipRight(signal("go"), finish()))).toBe("go")
+  expect(yield* a.run(Effect.andThen(signal("go"), finish()))).toBe("go")
   expect(log).toEqual(["a"])
 }, { crashes: true })
 
@@ -114,7 +114,7 @@ story("a job awaits an execution that calls the job's actor, and joins it after 
     return yield* wait("go")
   })
   const a = yield* host("a", layer, { actors: [Shop] })
-  yield* Effect.zipRight(a.run(post(Shop, "s", "order a")), Effect.delay(a.kill, 3_000))
+  yield* Effect.andThen(a.run(post(Shop, "s", "order a")), Effect.delay(a.kill, 3_000))
   const b = yield* host("b", layer, { actors: [Shop] })
   yield* b.run(Effect.delay(signal("go"), 10_000))
   expect(yield* b.run(Effect.delay(notes(Shop, "s"), 1_000))).toEqual(["begun", "go"])
@@ -128,14 +128,14 @@ story("each attempt of a job polls the present status", function*({ host, step }
       order: (self, id) => void self.run(work(`check ${id}`)),
       check: (_, id) =>
         Effect.flatMap(
-          Effect.zipRight(start(id), poll(id)),
+          Effect.andThen(start(id), poll(id)),
           (found) => found?._tag === "Complete" ? Effect.succeed("complete") : Effect.fail("not yet")
         )
     },
     { jobOptions: { Work: { retry: Schedule.spaced(1_000) } } }
   )
   const a = yield* host("a", waiting(step), { actors: [Shop] })
-  yield* a.run(Effect.zipRight(post(Shop, "s", "order a"), Effect.delay(signal("go"), 3_000)))
+  yield* a.run(Effect.andThen(post(Shop, "s", "order a"), Effect.delay(signal("go"), 3_000)))
   expect(yield* a.run(Effect.delay(notes(Shop, "s"), 3_000))).toEqual(["complete"])
 }, { crashes: true })
 
@@ -161,7 +161,7 @@ story("a webhook through the gateway is stored when it is answered, at any stage
   yield* a.run(together(ids, (id) => start(id)))
   for (const [id, millis] of [["running", 100], ["waiting", 700], ["suspended", 3_000]]) {
     yield* Effect.sleep(millis)
-    yield* Effect.zipRight(deliver(id, id), deliver(id, "repeated"))
+    yield* Effect.andThen(deliver(id, id), deliver(id, "repeated"))
   }
   yield* a.kill
   const b = yield* host("b", waiting(step), { actors: [HookLive] })
@@ -179,7 +179,7 @@ story("an activity is in the trace of its start, also after a signal from anothe
     }),
     { tracing: true }
   )
-  const traced = (effect) => a.run(Effect.withSpan(Effect.zipRight(effect, traceId), "request", { root: true }))
+  const traced = (effect) => a.run(Effect.withSpan(Effect.andThen(effect, traceId), "request", { root: true }))
   const ids = [yield* traced(start()), yield* Effect.delay(traced(signal("go")), 3_000)]
   expect(yield* a.run(finish())).toBe(`${ids[0]} ${ids[0]}`)
 })
@@ -193,7 +193,7 @@ story(
       open: () =>
         Effect.suspend(() => {
           const isFirst = attempts++ === 0
-          return Effect.zipRight(
+          return Effect.andThen(
             start("a", versions[isFirst ? 0 : 1]),
             isFirst ? Effect.die("once") : Effect.succeed("opened")
           )
@@ -209,7 +209,7 @@ story(
       ),
       { actors: [Desk] }
     )
-    yield* a.run(Effect.zipRight(post(Desk, "a", "pass"), Effect.sleep(5_000)))
+    yield* a.run(Effect.andThen(post(Desk, "a", "pass"), Effect.sleep(5_000)))
     expect(yield* a.run(Effect.all([notes(Desk, "b"), finish()]))).toEqual([["opened"], "1"])
   },
   { crashes: true }

@@ -1,6 +1,6 @@
 /** An operator sees all failures by their causes, with true counts that cost no further reads. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Clock, Effect, Schedule } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import { causesOf, filterOf } from "synod/cluster/contract/actors/troubles"
 import { makeScrape } from "synod/durable/actors/internal/admin/scrape"
@@ -12,7 +12,7 @@ import { body, capturing, declare, finish, Job, start, story } from "./office.js
 
 /** The first request begins the count. */
 const counted = (node) =>
-  Effect.map(Effect.zipRight(operatorAt(node).overview(), Effect.delay(operatorAt(node).overview(), 3_000)), causesOf)
+  Effect.map(Effect.andThen(operatorAt(node).overview(), Effect.delay(operatorAt(node).overview(), 3_000)), causesOf)
 
 const countsOf = ({ groups }) => groups.map(({ cause, count, trouble }) => `${count} ${trouble}: ${cause}`)
 
@@ -82,7 +82,7 @@ story("the counts are true beyond a page, and follow failures, repairs and moves
   yield* operatorAt(a).purge({ type: "WorkflowExecution", id: `Job/${executionId}` })
   expect((yield* counted(b)).groups.map(({ count }) => count)).toEqual([110, 18, 21])
 
-  yield* Effect.zipRight(a.stop, Effect.sleep(5_000))
+  yield* Effect.andThen(a.stop, Effect.sleep(5_000))
   expect(causesOf(yield* operatorAt(b).overview()).gap).toMatch(/b is still counting/)
   expect((yield* counted(b)).groups.map(({ count }) => count)).toEqual([110, 18, 21])
 }, { crashes: true })

@@ -1,6 +1,6 @@
 /** An activity whose calls differ from those of an earlier attempt blocks its execution. */
-import { Activity } from "@effect/workflow"
 import { Effect } from "effect"
+import { Activity } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, post, puppet, range } from "../actors/stage.js"
@@ -21,7 +21,7 @@ story("a retry around activities that call different actors needs no force", fun
 
 story("a retried activity does not get the answer of a call that it has undone", function*({ host, step }) {
   const Seats = puppet("Seats")
-  const book = Effect.zipRight(
+  const book = Effect.andThen(
     note(Seats, "s", "reserved"),
     Effect.tapError(failsOnce, () => Effect.orDie(post(Seats, "s", "note released")))
   )
@@ -40,11 +40,11 @@ for (const way of ["fails", "loses its host"]) {
     const open = Effect.suspend(() => note(Wallet, `w${++ids}`, "open"))
     const layer = body(function*() {
       const end = way === "fails" ? failsOnce : Effect.sleep(2_000)
-      return yield* Activity.retry(step("open", Effect.zipRight(open, end)), { times: 1 })
+      return yield* Activity.retry(step("open", Effect.andThen(open, end)), { times: 1 })
     })
     const a = yield* host("a", layer, { actors: [Wallet] })
     yield* a.run(start())
-    if (way !== "fails") yield* Effect.zipRight(Effect.delay(a.kill, 500), a.restart())
+    if (way !== "fails") yield* Effect.andThen(Effect.delay(a.kill, 500), a.restart())
     expect([yield* statusAfter(a, 8_000), yield* a.run(notes(Wallet, "w2"))]).toEqual(["blocked", []])
     expect(yield* a.run(Effect.all([ActorWorkflows.resume(Job, "a", { force: true }), finish(), notes(Wallet, "w3")])))
       .toEqual([true, "open", ["open"]])
@@ -59,12 +59,12 @@ story(
       host(
         name,
         body(function*() {
-          return yield* step("pay", Effect.zipRight(note(Wallet, "w", text), Effect.sleep(2_000)))
+          return yield* step("pay", Effect.andThen(note(Wallet, "w", text), Effect.sleep(2_000)))
         }),
         { actors: [Wallet] }
       )
     const a = yield* hostOf("a", "5 euros")
-    yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 500))
+    yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 500))
     const b = yield* hostOf("b", "EUR 5")
     expect(yield* statusAfter(b, 8_000)).toBe("blocked")
     yield* b.stop
@@ -78,7 +78,7 @@ for (const undone of [[], ["pay"]]) {
   story(`a changed call after a restart ${verb}`, function*({ compute, host, step }) {
     const Wallet = puppet("Wallet")
     const hostOf = (name, text, end) =>
-      host(name, Job.toLayer(() => step("pay", Effect.zipRight(note(Wallet, "w", text), end))), { actors: [Wallet] })
+      host(name, Job.toLayer(() => step("pay", Effect.andThen(note(Wallet, "w", text), end))), { actors: [Wallet] })
     const a = yield* hostOf("a", "5 euros", Effect.fail("no"))
     yield* a.run(finish())
     // longer than the lifetime of keys

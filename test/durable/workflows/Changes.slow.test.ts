@@ -1,6 +1,6 @@
 /** Changed code repeats no work that has begun. It is blocked, until a deploy or an operator decides. */
-import { Workflow } from "@effect/workflow"
 import { Effect, Option } from "effect"
+import { Workflow } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, puppet } from "../actors/stage.js"
@@ -23,7 +23,7 @@ import {
 const Child = declare("Child")
 
 story("a patch in a race is false where the old path has run", function*({ host, log, step }) {
-  const old = Effect.zipRight(step("old charge", Effect.sleep(700)), step("old mail"))
+  const old = Effect.andThen(step("old charge", Effect.sleep(700)), step("old mail"))
   const layerOf = (branch) =>
     body(function*() {
       return yield* race("r", [branch, wait("never")])
@@ -74,7 +74,7 @@ story("a patch applies behind the activity of a lost run", function*({ host, log
     return yield* step((yield* ActorWorkflows.patched("card")) ? "new charge" : "old charge")
   })
   const a = yield* host("a", layer)
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 300))
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 300))
   yield* (yield* host("b", layer)).run(finish())
   expect(log).toEqual(["check", "check", "new charge"])
 })
@@ -120,7 +120,7 @@ story("a patch is false where the old path has started a child", function*({ hos
 story("a renamed activity of an open race blocks", function*({ host, log, step }) {
   const layerOf = (name) =>
     body(function*() {
-      return yield* race("r", [Effect.zipRight(step(name), wait("go")), wait("never")])
+      return yield* race("r", [Effect.andThen(step(name), wait("go")), wait("never")])
     })
   const a = yield* host("a", layerOf("charge"))
   yield* a.run(start())
@@ -155,7 +155,7 @@ for (const isCompensation of [false, true]) {
       const Wallet = puppet("Wallet")
       const layerOf = (name) =>
         body(function*() {
-          const pay = step(name, Effect.zipRight(Effect.orDie(call(Wallet, "w", "note paid")), Effect.sleep(2_000)))
+          const pay = step(name, Effect.andThen(Effect.orDie(call(Wallet, "w", "note paid")), Effect.sleep(2_000)))
           if (!isCompensation) return yield* pay
           yield* Workflow.withCompensation(step("hold"), () => Effect.ignore(pay))
           return yield* Effect.fail("no")
@@ -185,7 +185,7 @@ story(
     yield* a.run(start())
     yield* Effect.delay(a.stop, 2_000)
     const b = yield* host("b", layerOf("hold"))
-    yield* b.run(Effect.zipRight(signal("go"), Effect.delay(resume(), 300)))
+    yield* b.run(Effect.andThen(signal("go"), Effect.delay(resume(), 300)))
     expect(yield* statusAfter(b, 300)).toBe("blocked")
     yield* b.run(Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true })))
     expect([yield* statusAfter(b, 3_000), log]).toEqual(["waiting", ["fraud", "hold", "last"]])
@@ -193,7 +193,7 @@ story(
     const c = yield* host(
       "c",
       body(function*() {
-        return yield* Effect.zipRight(wait("go"), step("renamed"))
+        return yield* Effect.andThen(wait("go"), step("renamed"))
       })
     )
     yield* c.run(signal("end"))
@@ -269,7 +269,7 @@ const afterLoss = function*({ host, undoable }, later) {
       return yield* wait("go")
     })
   const a = yield* host("a", layerOf((same) => same))
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 300))
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 300))
   return { b: yield* host("b", layerOf(later)), earlier: layerOf((same) => same) }
 }
 
@@ -283,9 +283,9 @@ for (
   const [change, later] of Object.entries({
     "renames it": ({ step }) => () => step("charge card"),
     "removes it": () => () => Effect.void,
-    "moves it behind a short sleep": () => (charge) => Effect.zipRight(sleep("nap", 1_000), charge),
-    "moves it behind a durable sleep": () => (charge) => Effect.zipRight(sleep("trial", "30 days"), charge),
-    "moves it behind a signal": () => (charge) => Effect.zipRight(wait("consent"), charge)
+    "moves it behind a short sleep": () => (charge) => Effect.andThen(sleep("nap", 1_000), charge),
+    "moves it behind a durable sleep": () => (charge) => Effect.andThen(sleep("trial", "30 days"), charge),
+    "moves it behind a signal": () => (charge) => Effect.andThen(wait("consent"), charge)
   })
 ) {
   story(`an activity of a lost run blocks a release that ${change}, and is compensated later`, function*(office) {
@@ -303,7 +303,7 @@ story("after a loss during a sleep, an interruption begins no activity behind it
     return yield* Effect.delay(undoable("charge"), 50_000)
   })
   const a = yield* host("a", layer)
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 300))
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 300))
   const b = yield* host("b", layer)
   yield* b.run(interrupt())
   expect([yield* b.run(finish()), log]).toEqual(["interrupted", []])

@@ -1,6 +1,6 @@
 /** The deploy check takes the layers and the settings of a host, on each store, and runs nothing of the new release. */
-import { Activity } from "@effect/workflow"
 import { Effect, Layer, ManagedRuntime } from "effect"
+import { Activity } from "effect/workflow"
 import { readdirSync } from "node:fs"
 import { ActorNode } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -13,7 +13,7 @@ import { body, start } from "./office.js"
 const appOf = (settings, name, log) =>
   Layer.provideMerge(
     body(function*() {
-      return yield* Activity.make({ name, execute: Effect.zipRight(Effect.sync(() => log.push(name)), Effect.never) })
+      return yield* Activity.make({ name, execute: Effect.andThen(Effect.sync(() => log.push(name)), Effect.never) })
     }),
     ActorNode.layer([ActorWorkflows.engine()], { partitions: 1, handoverTimeout: 100, ...settings })
   )

@@ -1,7 +1,7 @@
 /** `ActorCheck` runs unchanged workflows. */
 import { expect, it } from "@effect/vitest"
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Layer, Schedule } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ActorCheck } from "synod/lab"
 import { gives } from "../../lab/applications/toys.js"
@@ -50,13 +50,13 @@ it("a call in an activity takes effect once, also if a later job repeats the act
   const Fragile = declare("Fragile").annotate(Workflow.SuspendOnFailure, true)
   const failsOnce = Effect.flatMap(mail, (count) => count === undefined ? Effect.die("once") : Effect.void)
   const services = body(function*() {
-    yield* activity("refund", Effect.zipRight(refund, failsOnce))
+    yield* activity("refund", Effect.andThen(refund, failsOnce))
     return "done"
   }, Fragile)
   const resume = Effect.flatMap(Fragile.executionId({ id: "a" }), (id) => Fragile.resume(id))
   return gives(
     checkOf(services, {
-      clients: { shop: Effect.zipRight(start("a", Fragile), resume) },
+      clients: { shop: Effect.andThen(start("a", Fragile), resume) },
       maxFaults: 0,
       always: { once: (view) => refunds(view) <= 1 },
       sometimes: { repeated: ({ executionsOf }) => executionsOf(Fragile)[0]?.result === "done" }
@@ -139,7 +139,7 @@ it("an interruption compensates whatever has been done, whenever it comes", () =
         return yield* wait("never")
       }),
       {
-        clients: { shop: Effect.zipRight(start(), interrupt()) },
+        clients: { shop: Effect.andThen(start(), interrupt()) },
         maxFaults: 0,
         atEnd: { undone: (view) => refunds(view) === view.entriesOf(mails).length },
         sometimes: { compensated: (view) => refunds(view) === 1 }
@@ -162,7 +162,7 @@ it("a body that changes a variable is not explored", () => {
 
 it.each([100, "3 days"])("a plain timeout of %s can come before or after the signal", (duration) => {
   const services = body(function*() {
-    yield* Effect.catchAll(Effect.timeout(wait("go"), duration), () => activity("refund", refund))
+    yield* Effect.catch(Effect.timeout(wait("go"), duration), () => activity("refund", refund))
     return "done"
   })
   return gives(

@@ -1,8 +1,8 @@
 /** What activities and executions cost, in counts. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
-import * as Fibers from "synod/edition/Fibers"
+import * as Fibers from "synod/fibers/Fibers"
 import { expect } from "vitest"
 import { sized } from "../../scale.js"
 import { range, together } from "../actors/stage.js"
@@ -20,12 +20,12 @@ const countCommit = (writes) => {
   }
 }
 
-const reading = (read) => (given) => Effect.zipRight(Effect.sync(() => total.reads++), read(given))
+const reading = (read) => (given) => Effect.andThen(Effect.sync(() => total.reads++), read(given))
 
 const wrap = (store) => ({
   ...store,
   commit: (batches) =>
-    Effect.zipRight(Effect.sync(() => countCommit(batches.flatMap(({ writes }) => writes))), store.commit(batches)),
+    Effect.andThen(Effect.sync(() => countCommit(batches.flatMap(({ writes }) => writes))), store.commit(batches)),
   get: reading(store.get),
   scan: reading(store.scan)
 })
@@ -59,7 +59,7 @@ const fill = (activity, count) =>
   together(range(count), (i) => Effect.provideService(activity, Activity.CurrentAttempt, i + 1))
 
 /** The job ends a moment after the caller has its result. */
-const toItsEnd = (host, id) => Effect.zipRight(host.run(finish(id)), Effect.sleep(100))
+const toItsEnd = (host, id) => Effect.andThen(host.run(finish(id)), Effect.sleep(100))
 
 story(
   "an execution takes two steps and four commits, and each sequential activity one write of three rows",
@@ -67,7 +67,7 @@ story(
     const a = yield* host("a", chain(step))
     yield* toItsEnd(a, "1")
     const costOf = yield* meterOf(a)
-    const whole = (id) => costOf(Effect.zipRight(a.run(finish(id)), Effect.sleep(1_000)))
+    const whole = (id) => costOf(Effect.andThen(a.run(finish(id)), Effect.sleep(1_000)))
     const [empty, ten] = [yield* whole("0"), yield* whole("10")]
     // the commits are for the start, the end, the end of its job, and the deletion of the start's receipt. No step reads the result
     expect(empty).toMatchObject({ steps: 2, commits: 4, rows: 12, deletions: 4, reads: 1 })
@@ -158,7 +158,7 @@ story("a replay writes the same after 100 activities as after 200", function*({ 
   yield* a.run(together(["1", "100", "200"], (id) => start(id)))
   const costOf = yield* meterOf(a)
   yield* Effect.sleep(40_000)
-  const replay = (id) => costOf(Effect.zipRight(a.run(signal("go", "go", id)), toItsEnd(a, id)))
+  const replay = (id) => costOf(Effect.andThen(a.run(signal("go", "go", id)), toItsEnd(a, id)))
   const [, shorter, longer] = yield* Effect.forEach(["1", "100", "200"], replay)
   expect(longer.rows).toBe(shorter.rows)
   expect(longer.bytes - shorter.bytes).toBeLessThan(100)

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import * as decisions from "synod/durable/workflows/internal/driver/decisions"
 import { Run } from "synod/durable/workflows/internal/run/Run"
 import { expect, it } from "vitest"
-import { repository } from "../../edition/repository.js"
+import { repository } from "../../repository.js"
 
 const facts = (names) => new Proxy({}, { get: (_, name) => names.split(" ").includes(name) })
 

@@ -1,7 +1,7 @@
 /** A defect holds its execution and undoes nothing, unless the workflow captures defects. */
 import { expect, it } from "@effect/vitest"
-import { Workflow } from "@effect/workflow"
 import { Effect, Layer } from "effect"
+import { Workflow } from "effect/workflow"
 import { ActorNode } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import * as DurableActorTest from "synod/lab/testing/DurableActorTest"
@@ -26,7 +26,7 @@ for (const [name, place] of Object.entries(places)) {
             return yield* place(step)
           }, workflow)
         )
-        const { status, trouble } = yield* a.run(Effect.zipRight(start(), Effect.delay(stateOf(), 1_000)))
+        const { status, trouble } = yield* a.run(Effect.andThen(start(), Effect.delay(stateOf(), 1_000)))
         expect([status, trouble !== undefined, log.includes("undo debit")])
           .toEqual(workflow === Job ? ["running", true, false] : ["failed", false, true])
         yield* a.run(interrupt())
@@ -50,7 +50,7 @@ story("a defect in a compensation holds the earlier ones until an interruption",
       return yield* Effect.fail("no")
     })
   )
-  const { trouble } = yield* a.run(Effect.zipRight(start(), Effect.delay(stateOf(), 1_000)))
+  const { trouble } = yield* a.run(Effect.andThen(start(), Effect.delay(stateOf(), 1_000)))
   expect([trouble?.isInCompensation, log.includes("undo hold")]).toEqual([true, false])
   yield* a.run(interrupt())
   expect([yield* a.run(Effect.delay(stateOf(), 5_000)), log.at(-1)])

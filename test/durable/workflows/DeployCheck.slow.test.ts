@@ -1,6 +1,6 @@
 /** The check of a deploy says what a release would do to the open executions, and does none of it. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Layer, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
 import { allRows } from "synod/durable/actors/internal/runtime/Reads"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -82,7 +82,7 @@ story("unchanged code is safe wherever its executions stand, and the check does 
 
 const changes = {
   "a renamed deferred": [
-    ({ step }) => Effect.zipRight(step("two"), wait("renamed")),
+    ({ step }) => Effect.andThen(step("two"), wait("renamed")),
     /has the wait for the deferred "go", but the body now waits for the deferred "renamed"/
   ],
   "a renamed activity": [({ step }) => step("new"), /has the activity "two", but the body now asks for .* "new"/],
@@ -131,7 +131,7 @@ story("an execution is diverted if the body no longer waits for its signal, and 
       { kind: "diverted", cause: expect.stringContaining(`it waits for the deferred "go", but the body now ${cause}`) }
     ])
   }
-  expect((yield* checked(office, release(Effect.zipRight(office.step("new"), wait("go")))))._tag).toBe("Safe")
+  expect((yield* checked(office, release(Effect.andThen(office.step("new"), wait("go")))))._tag).toBe("Safe")
   expect(office.log).toEqual(["one"])
 })
 
@@ -144,7 +144,7 @@ story("no signal, interruption, child or clock of the new body leaves the check"
     })
   const a = yield* opened(office, release(Effect.void), ["a", "b"])
   const before = yield* a.run(Effect.all([stateOf("a"), stateOf("b")]))
-  const work = [Effect.zipRight(signal("go", "", "b"), interrupt("b")), start("c", Child), sleep("new", "1 hour")]
+  const work = [Effect.andThen(signal("go", "", "b"), interrupt("b")), start("c", Child), sleep("new", "1 hour")]
   for (const added of work) expect((yield* checked(office, release(added)))._tag).toBe("Safe")
   expect(yield* checked(office, release(poll("b")))).toMatchObject({
     _tag: "Incomplete",
@@ -172,7 +172,7 @@ story("the check names missing versions, and the patches whose earlier path is n
     "the patch \"fraud\" of Job: 2 on the earlier path",
     expect.stringMatching(/^blocked: Job\/id: .* no version 2 of the workflow Job, only 1/)
   ])
-  yield* a.run(together(["a", "b", "c"], (id) => Effect.zipRight(signal("go", "", id), finish(id))))
+  yield* a.run(together(["a", "b", "c"], (id) => Effect.andThen(signal("go", "", id), finish(id))))
   expect(yield* checked(office, release(true))).toMatchObject({ _tag: "Safe", versions: [], patches: [] })
 })
 
@@ -183,7 +183,7 @@ story("the check knows the limit of a history, and a migration under an unfinish
   const migration = { from: Before, state: (sum) => sum, message: () => new Add() }
   const After = DurableActor.make("Sum", { ...declared, version: 2, migration })
   const layer = body(function*() {
-    return yield* office.step("add", Effect.zipRight(Effect.orDie(ask(Before, "s", new Add())), Effect.never))
+    return yield* office.step("add", Effect.andThen(Effect.orDie(ask(Before, "s", new Add())), Effect.never))
   })
   yield* opened(office, layer, ["a"], { actors: [Before.on({ Add: (sum) => Actor.reply(undefined, sum + 1) })] })
   const causeWith = function*(node) {
@@ -201,9 +201,9 @@ story("the check names the unfinished activities that have called actors", funct
   const layer = body(function*(id) {
     yield* step("finished", note(id))
     if (id === "silent") return yield* step("hangs", Effect.never)
-    if (id !== "retried") return yield* step("hold", Effect.zipRight(note(id), Effect.never))
+    if (id !== "retried") return yield* step("hold", Effect.andThen(note(id), Effect.never))
     const rest = Effect.flatMap(Activity.CurrentAttempt, (n) => n === 1 ? Effect.fail("once") : Effect.never)
-    return yield* Activity.retry(step("again", Effect.zipRight(note(id), rest)), { times: 1 })
+    return yield* Activity.retry(step("again", Effect.andThen(note(id), rest)), { times: 1 })
   })
   yield* opened(office, layer, ["a", "b", "silent", "retried"], { actors: [Notes] })
   expect((yield* checked(office, layer, {}, { actors: [Notes] })).message.split("\n")).toEqual([

@@ -1,6 +1,6 @@
 /** A signal from outside that has no effect becomes a dead letter, unless it only repeats one that the execution knows. */
-import { Workflow } from "@effect/workflow"
 import { Effect } from "effect"
+import { Workflow } from "effect/workflow"
 import { DurableActor, DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { actorIdOf } from "synod/durable/workflows/internal/execution/data"
@@ -17,7 +17,7 @@ const retryAll = Effect.flatMap(deadLetters, Effect.forEach(({ key }) => Durable
 const orTimeout = (name) => race("end", [wait(name), Effect.as(sleep("timeout", "2 minutes"), "timed out")])
 
 story("a second signal with another value becomes one dead letter, and the first counts", function*({ host }) {
-  const a = yield* host("a", Job.toLayer(() => Effect.zipLeft(wait("paid"), wait("end"))))
+  const a = yield* host("a", Job.toLayer(() => Effect.tap(wait("paid"), wait("end"))))
   yield* a.run(Effect.all([thrice(signal("paid", "pending")), start(), signal("paid", "pending")]))
   expect(yield* a.run(dropped)).toEqual([])
 
@@ -25,7 +25,7 @@ story("a second signal with another value becomes one dead letter, and the first
   const letters = [{ name: "paid", exit: exitOf("paid"), first: exitOf("pending"), cause: /another value/ }]
     .map((one) => ({ ...one, cause: expect.stringMatching(one.cause) }))
   expect(yield* a.run(dropped)).toMatchObject(letters)
-  expect(yield* a.run(Effect.zipRight(signal("end"), finish()))).toBe("pending")
+  expect(yield* a.run(Effect.andThen(signal("end"), finish()))).toBe("pending")
   yield* a.run(Effect.all([signal("paid", "pending"), signal("paid", "paid")]))
   expect(yield* a.run(dropped)).toMatchObject(letters)
 })
@@ -40,14 +40,14 @@ story("the repetition of a signal stays silent after many others", function*({ h
 
 story("a late signal becomes one dead letter, whose retry changes nothing", function*({ host }) {
   const a = yield* host("a", Job.toLayer(() => Effect.filterOrFail(orTimeout("paid"), (one) => one === "paid", String)))
-  yield* a.run(Effect.zipRight(finish(), thrice(signal("paid"))))
+  yield* a.run(Effect.andThen(finish(), thrice(signal("paid"))))
   const letters = [{ name: "paid", exit: exitOf("paid"), cause: expect.stringMatching(/has ended as failed/) }]
   expect(yield* a.run(dropped)).toMatchObject(letters)
 
   const { revision } = yield* a.run(ActorWorkflows.previewRestart(Job, "a", { undone: [] }))
   yield* a.run(ActorWorkflows.restart(Job, "a", { undone: [], revision }))
   const before = yield* a.run(Effect.delay(stateOf(), 10_000))
-  expect(yield* a.run(Effect.zipRight(retryAll, Effect.delay(stateOf(), 1_000)))).toEqual(before)
+  expect(yield* a.run(Effect.andThen(retryAll, Effect.delay(stateOf(), 1_000)))).toEqual(before)
   expect(yield* a.run(dropped)).toMatchObject(letters)
 
   const [{ key }] = yield* a.run(deadLetters)
@@ -55,18 +55,18 @@ story("a late signal becomes one dead letter, whose retry changes nothing", func
 })
 
 story("a signal that the body never reads becomes a dead letter at its end", function*({ host }) {
-  const release = (name) => Job.toLayer(() => Effect.zipRight(sleep("first", "2 minutes"), orTimeout(name)))
+  const release = (name) => Job.toLayer(() => Effect.andThen(sleep("first", "2 minutes"), orTimeout(name)))
   const a = yield* host("a", release("old"))
-  yield* Effect.zipRight(a.run(Effect.all([start(), signal("old")])), Effect.delay(a.stop, 5_000))
+  yield* Effect.andThen(a.run(Effect.all([start(), signal("old")])), Effect.delay(a.stop, 5_000))
   const b = yield* host("b", release("new"))
-  expect(yield* b.run(Effect.zipLeft(finish(), signal("old")))).toBe("timed out")
+  expect(yield* b.run(Effect.tap(finish(), signal("old")))).toBe("timed out")
   expect(yield* b.run(dropped)).toMatchObject([{ name: "old", cause: expect.stringMatching(/never read "old"/) }])
 })
 
 story("signals that come early and in another order make no dead letter", function*({ host, step }) {
   const undone = Workflow.withCompensation(step("book"), () => Effect.ignore(wait("undone")))
   const waits = [wait("plain"), step("inner", wait("inner")), orTimeout("raced"), sleep("rest", "2 minutes")]
-  const layer = Job.toLayer(() => Effect.zipRight(Effect.all([undone, wait("last"), ...waits]), Effect.fail("no")))
+  const layer = Job.toLayer(() => Effect.andThen(Effect.all([undone, wait("last"), ...waits]), Effect.fail("no")))
   const a = yield* host("a", layer)
   yield* a.run(Effect.all([...["undone", "raced", "inner", "plain"].map((name) => signal(name)), start()]))
   yield* Effect.delay(a.stop, 5_000)
@@ -79,11 +79,11 @@ story("what an execution knows of its signals outlasts a restore and its retenti
   const a = yield* office.host("a", layer)
   const known = Effect.all([signal("go"), signal("late")])
   yield* a.run(Effect.all([start(), signal("go"), finish(), known]))
-  yield* Effect.zipRight(a.stop, office.restorePaused)
+  yield* Effect.andThen(a.stop, office.restorePaused)
   const b = yield* office.host("b", layer)
   yield* b.run(DurableActors.resume("store"))
   const names = Effect.map(dropped, (all) => all.map(({ name }) => name))
-  expect(yield* b.run(Effect.zipRight(known, names))).toEqual(["late"])
+  expect(yield* b.run(Effect.andThen(known, names))).toEqual(["late"])
 
   yield* b.stop
   office.compute(8 * 86_400_000)

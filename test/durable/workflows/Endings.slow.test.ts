@@ -1,6 +1,6 @@
 /** Failures and interruptions run the compensations. The loss of a host runs none. */
-import { Workflow } from "@effect/workflow"
 import { Context, Effect, Layer } from "effect"
+import { Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import { expect } from "vitest"
 import { range, together } from "../actors/stage.js"
@@ -31,8 +31,8 @@ for (const how of ["kill", "stop"]) {
         yield* undoable("hold")
         const inner = Workflow.withCompensation(Effect.void, () => Effect.sync(() => log.push("undo inner")))
         // only its own failure runs the compensation inside this activity
-        const long = step("long", Effect.zipRight(inner, Effect.delay(Effect.fail("no"), 5_000)))
-        yield* race("r", [Effect.zipRight(inner, Effect.merge(long))])
+        const long = step("long", Effect.andThen(inner, Effect.delay(Effect.fail("no"), 5_000)))
+        yield* race("r", [Effect.andThen(inner, Effect.catch(long, Effect.succeed))])
         return yield* wait("go")
       })
       const a = yield* host("a", layer)
@@ -64,8 +64,8 @@ story(
 )
 
 story("a stop fails no activity by closing the services of its workflow", function*({ host, log, undoable }) {
-  const Line = Context.GenericTag("Line")
-  const line = Layer.scoped(
+  const Line = Context.Service("Line")
+  const line = Layer.effect(
     Line,
     Effect.acquireRelease(Effect.sync(() => ({ isOpen: true })), (one) => Effect.sync(() => one.isOpen = false))
   )
@@ -74,7 +74,7 @@ story("a stop fails no activity by closing the services of its workflow", functi
       const connection = yield* Line
       const use = Effect.delay(Effect.suspend(() => connection.isOpen ? Effect.void : Effect.fail("closed")), 100)
       yield* undoable(`hold ${id}`)
-      return yield* undoable(id, Effect.repeatN(use, id === "short" ? 10 : 50))
+      return yield* undoable(id, Effect.repeat(use, { times: id === "short" ? 10 : 50 }))
     }),
     line
   )
@@ -138,7 +138,7 @@ for (const isKilled of [false, true]) {
       return yield* undoable("three")
     })
     const a = yield* host("a", layer)
-    yield* a.run(Effect.zipRight(start(), Effect.delay(interrupt(), 500)))
+    yield* a.run(Effect.andThen(start(), Effect.delay(interrupt(), 500)))
     if (isKilled) yield* a.kill
     const node = isKilled ? yield* host("b", layer) : a
     expect(yield* node.run(finish())).toBe("interrupted")
@@ -154,13 +154,13 @@ story(
       body(function*() {
         yield* Workflow.withCompensation(
           step("one"),
-          () => Effect.zipRight(sleep("cool", "2 minutes"), Effect.ignore(step("undo")))
+          () => Effect.andThen(sleep("cool", "2 minutes"), Effect.ignore(step("undo")))
         )
         yield* together(range(100), (n) => sleep(`${n}`, "30 days"))
         return "late"
       })
     )
-    yield* a.run(Effect.zipRight(start(), Effect.delay(interrupt(), 20_000)))
+    yield* a.run(Effect.andThen(start(), Effect.delay(interrupt(), 20_000)))
     expect(yield* a.run(finish())).toBe("interrupted")
     expect(log).toEqual(["one", "undo"])
     yield* Effect.sleep(1_000)
@@ -239,7 +239,7 @@ story(
         return id === "quick" ? id : yield* wait("never")
       }, Child)
     ], { engine: { retention: 30_000 } })
-    yield* a.run(Effect.zipRight(start(), Effect.delay(interrupt(), "3 minutes")))
+    yield* a.run(Effect.andThen(start(), Effect.delay(interrupt(), "3 minutes")))
     expect(yield* a.run(finish())).toBe("interrupted")
     yield* Effect.sleep(5_000)
     expect([log.filter((name) => name.startsWith("undo quick ")).length, log.length]).toEqual([70, 141])
@@ -264,7 +264,7 @@ story("an activity that ends its host blocks only its own execution, which names
   for (const n of range(6)) {
     yield* Effect.sleep(3_000)
     yield* node.kill
-    node = yield* Effect.catchAllCause(host(`${n + 1}`, layer), () => Effect.succeed(node))
+    node = yield* Effect.catchCause(host(`${n + 1}`, layer), () => Effect.succeed(node))
   }
   yield* Effect.sleep(10_000)
   expect(yield* node.run(stateOf())).toMatchObject({

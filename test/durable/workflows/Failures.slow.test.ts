@@ -1,15 +1,17 @@
 /** When the application's code fails, hangs or repeats, somebody is told. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Cause, Effect, Exit, Option, Redacted, Schedule } from "effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
-import * as Metric from "effect/Metric"
 import * as Tracer from "effect/Tracer"
+import { Activity, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { details } from "synod/durable/workflows/internal/defects"
 import { detailOfExit, exitOf, failureText, textOfExit } from "synod/durable/workflows/internal/exits"
 import { expect, test } from "vitest"
+import * as OldLogger from "../../old/Logger.js"
+import * as OldMetric from "../../old/Metric.js"
+import * as OldTracer from "../../old/Tracer.js"
 import { operatorAt } from "../actors/operations/operator.js"
 import { range } from "../actors/stage.js"
 import {
@@ -31,14 +33,14 @@ const troubles = (node, list = "stuck") =>
   Effect.map(operatorAt(node).report(), (report) => report[list].map(({ reason }) => reason))
 
 /** Gives a function that reads how much each series of a metric has grown since now. All tests share one registry. */
-const meter = Effect.map(Metric.snapshot, (before) => {
+const meter = Effect.map(OldMetric.snapshot, (before) => {
   const read = (all, name) =>
     all.filter(({ metricKey }) => metricKey.name === `synod_workflow_${name}`).map(({ metricKey, metricState }) => {
       const tags = Object.fromEntries(metricKey.tags.map(({ key, value }) => [key, value]))
       return [[tags.node, tags.workflow, tags.activity, tags.outcome].filter(Boolean).join(" "), metricState.count]
     })
   return (name) =>
-    Effect.map(Metric.snapshot, (after) => {
+    Effect.map(OldMetric.snapshot, (after) => {
       const earlier = new Map(read(before, name))
       return Object.fromEntries(
         read(after, name).map(([key, n]) => [key, n - (earlier.get(key) ?? 0)]).filter(([, n]) => n > 0)
@@ -180,7 +182,7 @@ const finishers = {
   "a retry that succeeds soon": () => afterFailures(8),
   "a long attempt": () => afterFailures(2, Effect.sleep("1 minute")),
   "a poll after a retry": () =>
-    Effect.zipRight(
+    Effect.andThen(
       afterFailures(2),
       Effect.repeat(Effect.delay(Effect.ignore(Effect.fail("pending")), 1_000), { times: 60 })
     )
@@ -235,7 +237,7 @@ story("a slow retry is a trouble from its third failure, and not from the next a
     body(function*(id) {
       return yield* step(
         id,
-        id === "down" ? slowly(Effect.fail("503")) : Effect.zipRight(recovers, Effect.sleep("1 hour"))
+        id === "down" ? slowly(Effect.fail("503")) : Effect.andThen(recovers, Effect.sleep("1 hour"))
       )
     })
   )
@@ -297,7 +299,7 @@ story("the names of activities make a bounded number of series", function*({ hos
 
 story("an execution is one trace across hosts, and its log lines have its key", function*({ start: launch, step }) {
   const [spans, lines, Child] = [[], [], declare("Child")]
-  const tracer = Tracer.make({
+  const tracer = OldTracer.make({
     span: (name, parent, context) => {
       const spanId = `span ${spans.length}`
       const traceId = Option.getOrUndefined(parent)?.traceId ?? spanId
@@ -307,7 +309,7 @@ story("an execution is one trace across hosts, and its log lines have its key", 
     },
     context: (operation) => operation()
   })
-  const logger = Logger.make(({ annotations, message }) => {
+  const logger = OldLogger.make(({ annotations, message }) => {
     if (String(message) === "hello") lines.push(Object.fromEntries(annotations))
   })
   const hello = Effect.logWarning("hello")
@@ -322,7 +324,9 @@ story("an execution is one trace across hosts, and its log lines have its key", 
     Child.toLayer(() => step("check"))
   ).pipe(
     Layer.provideMerge(DurableActors.layer([ActorWorkflows.engine()], { tracing: true })),
-    Layer.provide(Layer.merge(Layer.setTracer(tracer), Logger.add(logger)))
+    Layer.provide(
+      Layer.merge(Layer.succeed(Tracer.Tracer, tracer), Logger.layer([logger], { mergeWithExisting: true }))
+    )
   )
   const a = yield* launch("a", layer)
   const executionId = yield* a.run(Effect.withTracer(start(), tracer))
@@ -345,7 +349,7 @@ const causes = {
   "a random id in a name": [(step) => step("pay 4711"), (step) => step("pay 93f2"), /Only an id differs.*random value/],
   "a random branch": [(step, run) => step(run === 1 ? "left" : "right"), undefined, /This same code.*random value/],
   "a change behind a patch that is still there": [
-    ...["left", "right"].map((name) => (step) => Effect.zipRight(ActorWorkflows.patched("fraud"), step(name))),
+    ...["left", "right"].map((name) => (step) => Effect.andThen(ActorWorkflows.patched("fraud"), step(name))),
     /^its history has the activity "left".* instead\. Deploy the code/
   ]
 }
@@ -353,11 +357,11 @@ const causes = {
 for (const [name, [first, second, cause]] of Object.entries(causes)) {
   story(`a blocked execution names its cause: ${name}`, function*({ host, step }) {
     let runs = 0
-    const layerOf = (code) => Job.toLayer(() => Effect.zipRight(code(step, ++runs), wait("go")))
+    const layerOf = (code) => Job.toLayer(() => Effect.andThen(code(step, ++runs), wait("go")))
     let node = yield* host("a", layerOf(first))
     yield* node.run(start())
     yield* Effect.sleep("5 seconds")
-    if (second !== undefined) node = yield* Effect.zipRight(node.stop, host("b", layerOf(second)))
+    if (second !== undefined) node = yield* Effect.andThen(node.stop, host("b", layerOf(second)))
     yield* node.run(signal("go"))
     expect((yield* Effect.delay(node.run(stateOf()), "5 seconds")).detail).toMatch(cause)
   })

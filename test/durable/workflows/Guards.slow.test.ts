@@ -1,11 +1,11 @@
 /** What a guard stores about an execution outlasts a restore, and ends with that execution. */
-import { Activity } from "@effect/workflow"
 import { Effect } from "effect"
+import { Activity } from "effect/workflow"
 import { DurableActor, DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { actorIdOf } from "synod/durable/workflows/internal/execution/data"
 import { Execution } from "synod/durable/workflows/internal/execution/declaration"
-import { edition } from "synod/edition/Workflows"
 import { expect } from "vitest"
 import { deadLetters } from "../actors/stage.js"
 import { finish, Job, signal, sleep, start, stateOf, story } from "./office.js"
@@ -25,7 +25,7 @@ const failsOnce = Effect.flatMap(Activity.CurrentAttempt, (n) => n === 1 ? Effec
 const guards = {
   "a compensation inside an activity": {
     cause: /the activity trip has run with Workflow.withCompensation/,
-    flow: ({ step, undoable }) => Effect.zipRight(rest, step("trip", undoable("hotel")))
+    flow: ({ step, undoable }) => Effect.andThen(rest, step("trip", undoable("hotel")))
   },
   // Effect 3 shows no key to an engine
   ...edition === 4 && {
@@ -36,8 +36,8 @@ const guards = {
     "the key of an undone step": {
       cause: /"refund" has run after the failure/,
       flow: ({ step }) => {
-        const ship = Effect.tapError(step("ship", failsOnce), () => Effect.zipRight(step("refund"), rest))
-        return Activity.retry(Effect.zipRight(step("charge", key), ship), { times: 1 })
+        const ship = Effect.tapError(step("ship", failsOnce), () => Effect.andThen(step("refund"), rest))
+        return Activity.retry(Effect.andThen(step("charge", key), ship), { times: 1 })
       }
     }
   }
@@ -54,7 +54,7 @@ for (const [guard, { cause, flow }] of Object.entries(guards)) {
       const layer = Job.toLayer(() => Effect.as(flow(office), "done"))
       const a = yield* office.host("a", layer, { engine })
       yield* a.run(Effect.all([start(), signal("stray")]))
-      yield* Effect.zipRight(Effect.delay(a.stop, 5_000), office.restorePaused)
+      yield* Effect.andThen(Effect.delay(a.stop, 5_000), office.restorePaused)
 
       const b = yield* office.host("b", layer, { engine })
       const settled = b.run(Effect.delay(stateOf(), "3 minutes"))
@@ -62,12 +62,12 @@ for (const [guard, { cause, flow }] of Object.entries(guards)) {
       expect(yield* settled).toMatchObject({ status: "waiting" })
       yield* b.run(DurableActors.resume("store"))
       expect(yield* settled).toMatchObject(blocked)
-      expect(yield* b.run(Effect.zipRight(force, finish()))).toBe("done")
+      expect(yield* b.run(Effect.andThen(force, finish()))).toBe("done")
       expect(yield* b.run(deadLetters)).toMatchObject([{ cause: expect.stringMatching(/never read "stray"/) }])
 
-      yield* b.run(Effect.zipRight(end, start()))
+      yield* b.run(Effect.andThen(end, start()))
       expect(yield* settled).toMatchObject(blocked)
-      expect(yield* b.run(Effect.zipRight(force, finish()))).toBe("done")
+      expect(yield* b.run(Effect.andThen(force, finish()))).toBe("done")
       // only a purge takes the dead letter along, and the new execution has no unread signal
       expect(yield* b.run(deadLetters)).toHaveLength(end === purge ? 0 : 1)
     }, { crashes: true })

@@ -1,6 +1,6 @@
 /** A bad release fails hundreds at once. An operator repairs them with the command and with the inspector in Chromium. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Clock, Effect, Layer, Logger, ManagedRuntime, Schedule, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import process from "node:process"
@@ -74,10 +74,10 @@ const incident = async () => {
   const served = Effect.map(ActorAdmin.serve({ http: "127.0.0.1:0", tokens }), (server) => url = server.url)
   const logger = Logger.make(({ message }) => void log.push([message].flat().join(" ")))
   const runtime = ManagedRuntime.make(
-    Layer.mergeAll(payouts, exports, Layer.scopedDiscard(served)).pipe(
+    Layer.mergeAll(payouts, exports, Layer.effectDiscard(served)).pipe(
       Layer.provideMerge(DurableActors.layer([Wallet, Office, ActorWorkflows.engine()], { timeout: "2 minutes" })),
       Layer.provide(ActorStore.layerMemoryWith({ partitions: 4 })),
-      Layer.provideMerge(Logger.replace(Logger.defaultLogger, logger))
+      Layer.provideMerge(Logger.layer([logger]))
     )
   )
   onTestFinished(() => runtime.dispose())

@@ -1,6 +1,6 @@
 /** An interruption takes effect wherever the body is, and loses no compensation. */
-import { DurableDeferred, Workflow } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { DurableDeferred, Workflow } from "effect/workflow"
 import { expect } from "vitest"
 import { range, together } from "../actors/stage.js"
 import {
@@ -78,8 +78,8 @@ for (const isKilled of [false, true]) {
     `an activity that has got its signal ends after an interruption, kill ${isKilled}`,
     function*({ host, log, undoable }) {
       const layer = body(function*() {
-        const pay = Effect.zipRight(Effect.sync(() => log.push("paid")), Effect.sleep(2_000))
-        yield* undoable("pay", Effect.zipRight(wait("go"), pay))
+        const pay = Effect.andThen(Effect.sync(() => log.push("paid")), Effect.sleep(2_000))
+        yield* undoable("pay", Effect.andThen(wait("go"), pay))
         return yield* wait("never")
       })
       let node = yield* host("a", layer)
@@ -141,7 +141,7 @@ story("an interruption ends an execution that a signal has blocked", function*({
       return String(yield* DurableDeferred.await(DurableDeferred.make("amount", { success: Schema.Int })))
     })
   )
-  yield* a.run(Effect.zipRight(start(), signal("amount", "much")))
+  yield* a.run(Effect.andThen(start(), signal("amount", "much")))
   expect(yield* statusAfter(a, 500)).toBe("blocked")
   yield* a.run(interrupt())
   expect([yield* statusAfter(a, 500), log]).toEqual(["interrupted", ["hold", "undo hold"]])
@@ -151,7 +151,7 @@ story(
   "a compensation that awaits a promise ends, after an interruption has overruled a block",
   function*({ host, log }) {
     let release
-    const slow = Effect.async((resume) => void (release = () => resume(Effect.void)))
+    const slow = Effect.callback((resume) => void (release = () => resume(Effect.void)))
     const a = yield* host(
       "a",
       body(function*() {
@@ -159,7 +159,7 @@ story(
         return String(yield* DurableDeferred.await(DurableDeferred.make("amount", { success: Schema.Int })))
       })
     )
-    yield* a.run(Effect.zipRight(start(), signal("amount", "much")))
+    yield* a.run(Effect.andThen(start(), signal("amount", "much")))
     expect(yield* statusAfter(a, 500)).toBe("blocked")
     yield* a.run(interrupt())
     expect(yield* statusAfter(a, 5_000)).toBe("running")
@@ -188,7 +188,7 @@ story("an interruption waits for an activity that works beside a wait", function
   const a = yield* host(
     "a",
     body(function*() {
-      const pay = Effect.zipRight(Effect.sleep(1_000), Effect.sync(() => log.push("paid")))
+      const pay = Effect.andThen(Effect.sleep(1_000), Effect.sync(() => log.push("paid")))
       yield* undoable("pay", Effect.race(wait("abort"), pay))
       return yield* wait("go")
     })

@@ -1,10 +1,10 @@
 /** An activity has a fiber and a Scope of its own. */
 import { it } from "@effect/vitest"
-import { Activity } from "@effect/workflow"
 import { Config, ConfigProvider, Effect, Layer, Schema } from "effect"
+import { Activity } from "effect/workflow"
 import { AsyncLocalStorage } from "node:async_hooks"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { edition } from "synod/edition/Workflows"
+import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { expect } from "vitest"
 import { expectOwnContexts } from "../../embedding/requests.js"
 import { alone } from "../actors/bank.js"
@@ -20,7 +20,7 @@ for (const [name, ending] of Object.entries(endings)) {
   story(`its fibers and its Scope end before the next one begins: ${name}`, function*({ host, log, step }) {
     const execute = Effect.gen(function*() {
       yield* Effect.addFinalizer((exit) => Effect.delay(Effect.sync(() => log.push(exit._tag)), 10))
-      yield* Effect.fork(Effect.onInterrupt(Effect.never, () => Effect.sync(() => log.push("child"))))
+      yield* Effect.forkChild(Effect.onInterrupt(Effect.never, () => Effect.sync(() => log.push("child"))))
       yield* Effect.delay(ending, 10)
     })
     const a = yield* host(
@@ -41,7 +41,9 @@ it.live("no activity sees the AsyncLocalStorage of a caller, or of whoever ends 
     const storage = new AsyncLocalStorage()
     const seen = []
     const look = Effect.sync(() => void seen.push(storage.getStore()))
-    const wokenByEve = Effect.async((resume) => void storage.run("eve", () => setImmediate(() => resume(Effect.void))))
+    const wokenByEve = Effect.callback((resume) =>
+      void storage.run("eve", () => setImmediate(() => resume(Effect.void)))
+    )
     const layer = body(function*() {
       yield* look
       yield* Activity.make({ name: "one", execute: Effect.asVoid(Effect.all([look, wokenByEve, look])) })
@@ -60,7 +62,7 @@ it.live("no activity sees the AsyncLocalStorage of a caller, or of whoever ends 
   }))
 
 it.live("callers keep their AsyncLocalStorage while they wait for their results", () => {
-  const turn = Effect.async((resume) => void setImmediate(() => resume(Effect.void)))
+  const turn = Effect.callback((resume) => void setImmediate(() => resume(Effect.void)))
   const layer = body(function*() {
     yield* Activity.make({ name: "one", execute: turn })
     return "done"
@@ -74,13 +76,13 @@ it.live("callers keep their AsyncLocalStorage while they wait for their results"
 // Effect 4 has no such function
 if (edition === 3) {
   story("a setting for its Scope reaches neither the body nor the next one", function*({ host }) {
-    const tenant = Effect.orDie(Config.withDefault(Config.string("TENANT_OF_A_TEST"), "none"))
+    const tenant = Effect.orDie(Config.withDefault(Config.String("TENANT_OF_A_TEST"), "none"))
     const setting = Effect.withConfigProviderScoped(ConfigProvider.fromJson({ TENANT_OF_A_TEST: "ann" }))
     const activity = (name, execute) => Activity.make({ name, success: Schema.String, execute })
     const a = yield* host(
       "a",
       body(function*() {
-        return [yield* activity("one", Effect.zipRight(setting, tenant)), yield* tenant, yield* activity("two", tenant)]
+        return [yield* activity("one", Effect.andThen(setting, tenant)), yield* tenant, yield* activity("two", tenant)]
           .join()
       })
     )

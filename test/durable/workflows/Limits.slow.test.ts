@@ -1,7 +1,7 @@
-import * as RateLimiter from "@effect/experimental/RateLimiter"
 import { expect, it } from "@effect/vitest"
-import { Activity, DurableClock } from "@effect/workflow"
 import { Clock, Duration, Effect, Layer } from "effect"
+import * as RateLimiter from "effect/persistence/RateLimiter"
+import { Activity, DurableClock } from "effect/workflow"
 import { ActorStore, DurableActor, DurableActors } from "synod"
 import * as ActorRateLimits from "synod/durable/ActorRateLimits"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -21,7 +21,7 @@ const held = (step, workflow = Job) =>
   }, workflow)
 const limit = (count) => ({ engine: { concurrency: { Job: count } } })
 const terminate = (id) => Effect.flatMap(Job.executionId({ id }), (one) => ActorWorkflows.terminate(Job, one))
-const inTurn = (node, calls) => node.run(Effect.forEach(calls, (call) => Effect.zipRight(call, Effect.sleep(500))))
+const inTurn = (node, calls) => node.run(Effect.forEach(calls, (call) => Effect.andThen(call, Effect.sleep(500))))
 
 story(
   "the limit holds across hosts and a kill, and executions begin in the order of their starts",
@@ -218,5 +218,5 @@ it.effect("answers as Effect's store in memory does, and keeps no idle key", () 
       }
     }
     const count = Effect.map(all(DurableActors.ids(actors[0])), ({ length }) => length)
-    expect([yield* count, yield* Effect.zipRight(advance("2 minutes"), count)]).toEqual([4, 0])
+    expect([yield* count, yield* Effect.andThen(advance("2 minutes"), count)]).toEqual([4, 0])
   }).pipe(Effect.scoped, Effect.provide(Layer.provide(DurableActors.layer(actors), ActorStore.layerMemory))))

@@ -1,13 +1,13 @@
 /** Code that would skip a payment or a refund in silence is refused. */
-import { Activity, DurableQueue, Workflow } from "@effect/workflow"
 import { Effect, Schedule, Schema } from "effect"
+import { Activity, DurableQueue, Workflow } from "effect/workflow"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { edition } from "synod/edition/Workflows"
+import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { describe, expect } from "vitest"
 import { body, finish, Job, sleep, start, stateOf, story } from "./office.js"
 
-const settled = (node) => node.run(Effect.zipRight(start(), Effect.delay(stateOf(), "3 minutes")))
+const settled = (node) => node.run(Effect.andThen(start(), Effect.delay(stateOf(), "3 minutes")))
 const force = Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true }))
 
 /** It outlasts `suspendAfter`, so what follows it happens in a replay. */
@@ -25,24 +25,24 @@ story("a compensation inside an activity blocks the execution, until it is force
   const { detail, status } = yield* settled(a)
   expect([status, log]).toEqual(["blocked", ["trip", "hotel"]])
   expect(detail).toContain("the activity trip has run with Workflow.withCompensation")
-  expect(yield* a.run(Effect.zipRight(force, finish()))).toBe("failed: declined")
+  expect(yield* a.run(Effect.andThen(force, finish()))).toBe("failed: declined")
   expect(log).toEqual(["trip", "hotel", "trip", "card"])
 }, { crashes: true })
 
 story("a compensation inside an activity runs if that activity fails", function*({ host, log, step, undoable }) {
-  const trip = step("trip", Effect.zipRight(undoable("hotel"), Effect.fail("no flight")))
+  const trip = step("trip", Effect.andThen(undoable("hotel"), Effect.fail("no flight")))
   const a = yield* host("a", Job.toLayer(() => trip))
   expect([yield* a.run(finish()), log]).toEqual(["failed: no flight", ["trip", "hotel", "undo hotel"]])
 })
 
 story("a defect that holds an activity runs no compensation inside it", function*({ host, log, step, undoable }) {
   const flight = Effect.suspend(() => log.length > 2 ? Effect.fail("no flight") : Effect.die("reset"))
-  const a = yield* host("a", Job.toLayer(() => step("trip", Effect.zipRight(undoable("hotel"), flight))))
+  const a = yield* host("a", Job.toLayer(() => step("trip", Effect.andThen(undoable("hotel"), flight))))
   expect([yield* a.run(finish()), log]).toEqual(["failed: no flight", ["trip", "hotel", "trip", "undo hotel"]])
 }, { crashes: true })
 
 story("a force accepts only the activity that was blocked", function*({ host, log, step, undoable }) {
-  const flow = Effect.zipRight(step("trip", undoable("hotel")), step("payment", undoable("charge")))
+  const flow = Effect.andThen(step("trip", undoable("hotel")), step("payment", undoable("charge")))
   const a = yield* host("a", Job.toLayer(() => flow))
   yield* settled(a)
   yield* a.run(force)
@@ -54,7 +54,7 @@ story("a resource of an activity is no compensation", function*({ host, log, ste
   const note = (text) => Effect.sync(() => log.push(text))
   const resource = Workflow.provideScope(Effect.acquireRelease(note("open"), () => note("close")))
   const work = Effect.suspend(() => log.length > 3 ? Effect.void : Effect.die("reset"))
-  const a = yield* host("a", Job.toLayer(() => step("use", Effect.zipRight(resource, work))))
+  const a = yield* host("a", Job.toLayer(() => step("use", Effect.andThen(resource, work))))
   expect([yield* a.run(finish()), log]).toEqual(["use", ["use", "open", "close", "use", "open", "close"]])
 }, { crashes: true })
 
@@ -77,16 +77,16 @@ if (edition === 4) {
       story(`is refused to a second activity ${when}`, function*({ host, step }) {
         const paid = []
         const pay = (one) => step(`pay ${one}`, Effect.map(key, () => paid.push(one)))
-        const a = yield* host("a", payAll((one) => Effect.zipLeft(pay(one), pause)))
+        const a = yield* host("a", payAll((one) => Effect.tap(pay(one), pause)))
         const { detail, status } = yield* settled(a)
         expect([status, paid]).toEqual(["blocked", ["ann"]])
         expect(detail).toContain(`the activities "pay ann" and "pay bob" both derive the idempotency key "pay"`)
-        expect(yield* a.run(Effect.zipRight(force, finish()))).toBe("pay ann,pay bob")
+        expect(yield* a.run(Effect.andThen(force, finish()))).toBe("pay ann,pay bob")
       }, { crashes: true })
     }
 
     story("is refused to each further round of the body, until that is forced", function*({ host, log, step }) {
-      const payments = Effect.forEach(["ann", "bob", "eve"], (one) => Effect.zipRight(key, step(one)))
+      const payments = Effect.forEach(["ann", "bob", "eve"], (one) => Effect.andThen(key, step(one)))
       const a = yield* host("a", Job.toLayer(() => Effect.map(payments, String)))
       for (const paid of [["ann"], ["ann", "bob"]]) {
         const { detail, status } = yield* settled(a)
@@ -99,11 +99,11 @@ if (edition === 4) {
 
     const firsts = {
       "the body": () => key,
-      "an activity that has failed": (step) => Effect.ignore(step("ann", Effect.zipRight(key, Effect.fail("no"))))
+      "an activity that has failed": (step) => Effect.ignore(step("ann", Effect.andThen(key, Effect.fail("no"))))
     }
     for (const [name, first] of Object.entries(firsts)) {
       story(`of ${name} is refused to an activity`, function*({ host, step }) {
-        const a = yield* host("a", Job.toLayer(() => Effect.zipRight(first(step), step("bob", key))))
+        const a = yield* host("a", Job.toLayer(() => Effect.andThen(first(step), step("bob", key))))
         expect((yield* settled(a)).detail).toContain(`"bob" both derive`)
       }, { crashes: true })
     }
@@ -114,14 +114,14 @@ if (edition === 4) {
     }, { crashes: true })
 
     const refunds = {
-      "each refund of a loop": [(step) => step("charge"), (step) => Effect.zipRight(key, step("refund"))],
+      "each refund of a loop": [(step) => step("charge"), (step) => Effect.andThen(key, step("refund"))],
       "the refund of its charge": [(step) => step("charge", key), (step) => step("refund", key)],
-      "the code of a compensation": [(step) => step("charge", key), (step) => Effect.zipRight(key, step("refund"))]
+      "the code of a compensation": [(step) => step("charge", key), (step) => Effect.andThen(key, step("refund"))]
     }
     for (const [name, [charge, refund]] of Object.entries(refunds)) {
       story(`is refused to ${name}`, function*({ host, step }) {
         const one = Effect.suspend(() => Job.withCompensation(charge(step), () => Effect.ignore(refund(step))))
-        const a = yield* host("a", Job.toLayer(() => Effect.zipRight(Effect.all([one, one]), Effect.fail("no"))))
+        const a = yield* host("a", Job.toLayer(() => Effect.andThen(Effect.all([one, one]), Effect.fail("no"))))
         expect((yield* settled(a)).detail).toContain(`derive the idempotency key "pay"`)
       }, { crashes: true })
     }
@@ -132,9 +132,9 @@ if (edition === 4) {
         "ship",
         Effect.suspend(() => log.indexOf("ship") < log.length - 1 ? Effect.void : Effect.fail("no"))
       )
-      return Job.toLayer(() => retry(Effect.zipRight(step("charge", charge), rest(ship))))
+      return Job.toLayer(() => retry(Effect.andThen(step("charge", charge), rest(ship))))
     }
-    const refunding = ({ step }) => Effect.tapError(() => Effect.zipRight(step("refund"), rest))
+    const refunding = ({ step }) => Effect.tapError(() => Effect.andThen(step("refund"), rest))
 
     const retries = { "Activity.retry": Activity.retry({ times: 1 }), "Effect.retry": Effect.retry(Schedule.recurs(1)) }
     for (const [name, retry] of Object.entries(retries)) {
@@ -143,7 +143,7 @@ if (edition === 4) {
         const { detail, status } = yield* settled(a)
         expect([status, office.log]).toEqual(["blocked", ["charge", "ship", "refund", "charge"]])
         expect(detail).toMatch(/"charge" .* key "pay".* "refund" .*includeAttempt/)
-        expect(yield* a.run(Effect.zipRight(force, finish()))).toBe("ship")
+        expect(yield* a.run(Effect.andThen(force, finish()))).toBe("ship")
       }, { crashes: true })
     }
 
@@ -151,21 +151,21 @@ if (edition === 4) {
       const keys = []
       const charge = Effect.flatMap(
         Activity.idempotencyKey("pay", { includeAttempt: true }),
-        (one) => keys.push(one) === 2 ? Effect.zipRight(office.step("inner"), Effect.die("reset")) : Effect.void
+        (one) => keys.push(one) === 2 ? Effect.andThen(office.step("inner"), Effect.die("reset")) : Effect.void
       )
       const a = yield* office.host("a", saga(office, refunding(office), undefined, charge))
       expect([(yield* settled(a)).status, keys.length, new Set(keys).size]).toEqual(["succeeded", 3, 2])
     }, { crashes: true })
 
     story("is kept by a retry whose round has only handled an earlier failure", function*(office) {
-      const quote = Effect.orElse(office.step("quote", Effect.fail("no")), () => office.step("guess"))
-      const a = yield* office.host("a", saga(office, (ship) => Effect.zipRight(quote, ship)))
+      const quote = Effect.catch(office.step("quote", Effect.fail("no")), () => office.step("guess"))
+      const a = yield* office.host("a", saga(office, (ship) => Effect.andThen(quote, ship)))
       expect((yield* settled(a)).status).toBe("succeeded")
     })
 
     story("is kept by a retry while another branch works", function*(office) {
       const beside = Effect.forEach(["x", "y", "z"], (name) => office.step(name, Effect.sleep(300)))
-      const retry = (round) => Effect.zipLeft(Effect.retry(round, Schedule.spaced(2_000)), beside, { concurrent: true })
+      const retry = (round) => Effect.tap(Effect.retry(round, Schedule.spaced(2_000)), beside, { concurrent: true })
       const a = yield* office.host("a", saga(office, (ship) => ship, retry))
       expect((yield* settled(a)).status).toBe("succeeded")
     })
@@ -174,7 +174,7 @@ if (edition === 4) {
       const keys = []
       const once = Effect.retry(Schedule.recurs(1))
       const charge = step("charge", once(Effect.flatMap(key, (one) => (keys.push(one), Effect.fail("no")))))
-      const a = yield* host("a", Job.toLayer(() => once(Effect.zipRight(Activity.idempotencyKey("other"), charge))))
+      const a = yield* host("a", Job.toLayer(() => once(Effect.andThen(Activity.idempotencyKey("other"), charge))))
       expect([yield* a.run(finish()), keys.length, new Set(keys).size]).toEqual(["failed: no", 4, 1])
     })
   })

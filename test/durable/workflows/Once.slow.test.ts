@@ -1,7 +1,7 @@
 /** A key runs once and with one payload, and no signal or item is lost without a trace. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { describe, expect, it } from "@effect/vitest"
 import { Cause, Effect, Layer, Schema, Stream } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { ActorArchive, ActorStore, DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -27,12 +27,15 @@ const actorOf = (id) => Effect.map(Job.executionId({ id }), (executionId) => act
 const purge = (id) =>
   actorOf(id).pipe(Effect.flatMap((one) => DurableActor.ref(Execution, one)), Effect.flatMap(DurableActors.purge))
 const backupBytes = Effect.suspend(() =>
-  Stream.runFold(ActorArchive.backupStream(), 0, (sum, { length }) => sum + length)
+  Stream.runFold(ActorArchive.backupStream(), () => 0, (sum, { length }) => sum + length)
 )
 const stored = (tables) => Effect.flatMap(ActorStore.ActorStore, (store) => rowsOf(store, tables))
 const defectOf = (effect) => Effect.map(Effect.flip(Effect.sandbox(effect)), (cause) => Cause.squash(cause).message)
 
-const withDefault = Schema.optionalWith(Schema.String, { default: () => "EUR" })
+const withDefault = Schema.String.pipe(
+  Schema.withDecodingDefaultType(Effect.succeed("EUR")),
+  Schema.withConstructorDefault(Effect.succeed("EUR"))
+)
 const queueOf = (schema = Schema.String) => PersistedQueue.make({ name: "mails", schema, maxAttempts: 2 })
 const offer = (value, id?, schema?) => Effect.flatMap(queueOf(schema), (queue) => queue.offer(value, { id }))
 const take = (f = Effect.succeed) =>
@@ -77,7 +80,7 @@ describe("after the default retention", () => {
   })
 
   onTestClock("so does that of an item", [], function*() {
-    const bytes = yield* bytesOfMark((id) => Effect.zipRight(offer("x", id), take()))
+    const bytes = yield* bytesOfMark((id) => Effect.andThen(offer("x", id), take()))
     expect(bytes).toBeGreaterThan(25)
     expect(bytes).toBeLessThanOrEqual(100)
   })
@@ -108,7 +111,7 @@ describe("a used key", () => {
 
   story("gives a parent no result of another payload, and leaves a dead letter", function*({ host }) {
     const parent = body(function*(id) {
-      return yield* Effect.catchAllDefect(Once.execute({ id }), ({ message }) => Effect.succeed(message))
+      return yield* Effect.catchDefect(Once.execute({ id }), ({ message }) => Effect.succeed(message))
     })
     const a = yield* host("a", [once, parent])
     expect(yield* a.run(Effect.all([finish("ann"), finish("bob")]))).toEqual([
@@ -191,7 +194,7 @@ onTestClock("a signal without a start shows as a dead letter, and a later start 
 
 onTestClock("the calls of a worker take effect once for each item, also after a late retry", [], function*() {
   const credit = call(Notes, "n", "note credit")
-  const failing = Effect.flip(take(() => Effect.zipRight(credit, Effect.fail("down"))))
+  const failing = Effect.flip(take(() => Effect.andThen(credit, Effect.fail("down"))))
   yield* Effect.all([offer("x"), failing, advance("1 minute"), failing, advance("20 days")])
   yield* Effect.flatMap(deadLetters, ([{ key }]) => DurableActors.resend(key))
   yield* take(() => credit)
@@ -215,26 +218,26 @@ describe("a renamed deferred", () => {
   for (const [name, event] of Object.entries(events)) {
     story(`blocks its execution at ${name}, until the old code returns`, function*({ host }) {
       const a = yield* host("a", release("old"))
-      yield* Effect.zipRight(a.run(start()), Effect.delay(a.stop, 5_000))
+      yield* Effect.andThen(a.run(start()), Effect.delay(a.stop, 5_000))
       const b = yield* host("b", release("new"))
       const blocked = { status: "blocked", detail: expect.stringMatching(/wait for the deferred "old".*"new".*patch/) }
-      expect(yield* b.run(Effect.zipRight(event, Effect.delay(stateOf(), 15_000)))).toMatchObject(blocked)
+      expect(yield* b.run(Effect.andThen(event, Effect.delay(stateOf(), 15_000)))).toMatchObject(blocked)
       yield* b.run(ActorWorkflows.resume("Job", "a"))
       expect(yield* b.run(Effect.delay(stateOf(), 15_000))).toMatchObject(blocked)
       yield* b.stop
 
       const c = yield* host("c", release("old"))
-      expect(yield* c.run(Effect.zipRight(signal("old"), finish()))).toBe(name === "its timeout" ? "timed out" : "old")
+      expect(yield* c.run(Effect.andThen(signal("old"), finish()))).toBe(name === "its timeout" ? "timed out" : "old")
     })
   }
 
   story("blocks also behind a new activity, and a forced resume takes the new name", function*({ host, step }) {
     const a = yield* host("a", release("old"))
-    yield* Effect.zipRight(a.run(start()), Effect.delay(a.stop, 5_000))
+    yield* Effect.andThen(a.run(start()), Effect.delay(a.stop, 5_000))
     const b = yield* host("b", release("new", step("added")))
     for (const event of [signal("new"), ActorWorkflows.resume("Job", "a")]) {
-      expect((yield* b.run(Effect.zipRight(event, Effect.delay(stateOf(), 15_000)))).status).toBe("blocked")
+      expect((yield* b.run(Effect.andThen(event, Effect.delay(stateOf(), 15_000)))).status).toBe("blocked")
     }
-    expect(yield* b.run(Effect.zipRight(ActorWorkflows.resume("Job", "a", { force: true }), finish()))).toBe("new")
+    expect(yield* b.run(Effect.andThen(ActorWorkflows.resume("Job", "a", { force: true }), finish()))).toBe("new")
   })
 })

@@ -1,6 +1,6 @@
 /** Operators see executions, and steer them. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Fiber, Layer, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { DurableActor, DurableActors } from "synod"
 import { findWorkflows } from "synod/durable/actors/internal/attachments"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -75,7 +75,7 @@ story("a timeline has each activity and each wait with its times", function*({ h
     child,
     259_200_000
   ])
-  yield* a.run(Effect.zipRight(signal("webhook"), finish()))
+  yield* a.run(Effect.andThen(signal("webhook"), finish()))
   expect(linesOf(yield* a.run(operate("describe")))).toEqual([
     ...past,
     "sleep patience abandoned 95..100",
@@ -96,7 +96,7 @@ story("the pages of a timeline lose nothing, and leave out a large value", funct
     })
   )
   yield* a.run(start())
-  yield* Effect.delay(a.run(Effect.zipRight(signal("go"), finish())), "10 seconds")
+  yield* Effect.delay(a.run(Effect.andThen(signal("go"), finish())), "10 seconds")
   const pages = []
   do pages.push(yield* a.run(operate("describe", "a", { limit: 3, cursor: pages.at(-1)?.timeline.cursor })))
   while (pages.at(-1).timeline.cursor !== null)
@@ -120,7 +120,7 @@ story("a timeline shows the activity that is running", function*({ host, step })
   const a = yield* host(
     "a",
     body(function*() {
-      return yield* Effect.zipRight(step("quick"), step("slow", Effect.never))
+      return yield* Effect.andThen(step("quick"), step("slow", Effect.never))
     })
   )
   yield* a.run(start())
@@ -166,7 +166,7 @@ story("interrupt compensates, terminate does not, and both are logged", function
     }),
     waiter(Child)
   ])
-  const results = yield* Effect.fork(a.run(together(["a", "b"], (id) => finish(id))))
+  const results = yield* Effect.forkChild(a.run(together(["a", "b"], (id) => finish(id))))
   yield* Effect.sleep(5_000)
   for (const isFirst of [true, false]) {
     expect(yield* a.run(Effect.all([operate("interrupt"), operate("terminate", "b")]))).toEqual([isFirst, isFirst])
@@ -305,7 +305,7 @@ story("a timeline shows an activity that has called actors and has no result", f
   const layer = body(function*() {
     yield* Workflow.withCompensation(step("first", note(Notes)), () => note(Books))
     return yield* step("debit", Effect.as(Effect.all([note(Notes), note(Books), Effect.sleep("1 minute")]), "done"))
-      .pipe(Effect.zipRight(Effect.fail("no")))
+      .pipe(Effect.andThen(Effect.fail("no")))
   })
   const a = yield* host("a", layer, { actors: [Notes, Books] })
   yield* a.run(together(["a", "b"], (id) => start(id)))
@@ -340,7 +340,7 @@ const poisoned = ({ host, step }, { before = Layer.empty } = {}) => {
       lab.isDead = true
       Effect.runFork(lab.node.kill)
     })
-    return yield* step("work", Effect.zipRight(id === "poison" ? Effect.delay(kill, 50) : Effect.void, Effect.never))
+    return yield* step("work", Effect.andThen(id === "poison" ? Effect.delay(kill, 50) : Effect.void, Effect.never))
   })
   const next = Effect.gen(function*() {
     lab.isDead = false

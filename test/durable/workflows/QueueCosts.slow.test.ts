@@ -1,6 +1,6 @@
 /** What the items of a queue cost, in counts, and how workers take ahead. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { Effect, Fiber, Schema } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { expect } from "vitest"
@@ -67,7 +67,7 @@ for (const hasIds of [false, true]) {
       const node = yield* host("a", types)
       const offers = (from) => inFlight(640, (n) => offer(n, hasIds ? `id ${from + n}` : undefined))
       const both = (from) => Effect.all([offers(from), inFlight(640, () => take())], { concurrency: 2 })
-      yield* node.run(Effect.zipRight(offers(0), both(2_000)))
+      yield* node.run(Effect.andThen(offers(0), both(2_000)))
       const cost = yield* costOf(node, 640, both(4_000))
       expect(cost.reads).toBeLessThan(0.07)
       expect(cost.commits).toBeLessThan(0.1)
@@ -88,8 +88,8 @@ story("a worker in Effect.forever takes one step for an item", function*({ host 
 
 story("a lone item costs about one read and three commits", function*({ host }) {
   const node = yield* host("a", types)
-  yield* node.run(Effect.zipRight(inFlight(640, offer), inFlight(640, () => take())))
-  const lone = (n) => Effect.delay(Effect.zipRight(offer(n), take()), 10)
+  yield* node.run(Effect.andThen(inFlight(640, offer), inFlight(640, () => take())))
+  const lone = (n) => Effect.delay(Effect.andThen(offer(n), take()), 10)
   const cost = yield* costOf(node, 20, Effect.forEach(range(20), lone))
   expect(cost.reads).toBeLessThanOrEqual(1.1)
   expect(cost.commits).toBeLessThanOrEqual(3.1)
@@ -160,7 +160,7 @@ story("busy workers that are interrupted leave each other item ready", function*
   const done = []
   yield* node.run(inFlight(640, offer))
   const workers = together(range(8), () => Effect.forever(take((n) => Effect.sync(() => void done.push(n)))))
-  yield* node.run(Effect.flatMap(Effect.fork(workers), (fiber) => Effect.delay(Fiber.interrupt(fiber), 101)))
+  yield* node.run(Effect.flatMap(Effect.forkChild(workers), (fiber) => Effect.delay(Fiber.interrupt(fiber), 101)))
   expect(done.length).toBeLessThan(600)
   const rest = yield* node.run(Effect.timeout(takeInLoop(640 - done.length), 10_000))
   expect([...done, ...rest].toSorted((a, b) => a - b)).toEqual(range(640))

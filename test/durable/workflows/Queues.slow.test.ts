@@ -1,7 +1,7 @@
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { expect, it } from "@effect/vitest"
-import { DurableQueue } from "@effect/workflow"
 import { Effect, Fiber, Layer, Queue, Schedule, Schema } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import { DurableQueue } from "effect/workflow"
 import { ActorStore, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -46,7 +46,7 @@ const take = (f = Effect.succeed) => Effect.flatMap(plain, (queue) => queue.take
 story("items outlast their host, and are taken in the order of their offers", function*({ host, log }) {
   const a = yield* host("a", printing, queues())
   const ids = ["page", "jam", "cover"]
-  for (const id of ids) yield* a.run(Effect.zipRight(start(id), Effect.sleep(2_000)))
+  for (const id of ids) yield* a.run(Effect.andThen(start(id), Effect.sleep(2_000)))
   yield* a.kill
   const b = yield* host(
     "b",
@@ -59,7 +59,7 @@ story("items outlast their host, and are taken in the order of their offers", fu
 
 story("a living worker keeps its item beyond the lease, and a lost one gives it up", function*({ host, log, logged }) {
   const a = yield* host("a", [printing, worker(log, () => Effect.never)], queues({ lease: 3_000 }))
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(1_000)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(1_000)))
   const b = yield* host("b", [printing, worker(log)], queues({ lease: 3_000 }))
   yield* Effect.sleep(10_000)
   expect(log).toEqual(["a"])
@@ -73,7 +73,7 @@ story("an interruption at any moment returns the item at once, and counts no att
   yield* a.run(offer("x"))
   for (const millis of range(8)) {
     yield* a.run(
-      Effect.flatMap(Effect.fork(take(() => Effect.never)), (one) => Effect.delay(Fiber.interrupt(one), millis))
+      Effect.flatMap(Effect.forkChild(take(() => Effect.never)), (one) => Effect.delay(Fiber.interrupt(one), millis))
     )
     yield* Effect.sleep(100)
   }
@@ -122,7 +122,7 @@ story("the next attempt at an item does not create an actor under another id", f
   const Wallet = puppet("Wallet")
   const a = yield* host("a", [], { actors: [ActorQueues.store(), Wallet] })
   const open = (id) => call(Wallet, id, "note open")
-  yield* a.run(Effect.zipRight(offer("x"), Effect.flip(take(() => Effect.zipRight(open("w1"), Effect.fail("down"))))))
+  yield* a.run(Effect.andThen(offer("x"), Effect.flip(take(() => Effect.andThen(open("w1"), Effect.fail("down"))))))
   expect((yield* a.run(Effect.flip(take(() => open("w2"))))).detail).toMatch(/has changed Wallet "w1".*Wallet "w2"/)
   expect(yield* a.run(notes(Wallet, "w2"))).toEqual([])
 })
@@ -136,7 +136,7 @@ story("an id is taken once within the retention, after which nothing of it is le
   yield* a.run(Effect.all([offer("z"), take()]))
   yield* Effect.sleep(7_000)
   expect(yield* keys("reminders")).toEqual([])
-  expect(yield* a.run(Effect.zipRight(offer("later", "z"), take()))).toBe("later")
+  expect(yield* a.run(Effect.andThen(offer("later", "z"), take()))).toBe("later")
 })
 
 story("executions wait for room in a full queue, and one that gives up offers nothing", function*({ host, log }) {
@@ -146,12 +146,12 @@ story("executions wait for room in a full queue, and one that gives up offers no
   })
   const options = queues({ maxItems: 1 }, { maxRunning: 1 })
   const a = yield* host("a", layer, options)
-  for (const id of ["first", "second", "hasty", "doomed"]) yield* a.run(Effect.zipRight(start(id), Effect.sleep(1_000)))
-  expect(yield* a.run(Effect.zipRight(interrupt("doomed"), finish("doomed")))).toBe("interrupted")
+  for (const id of ["first", "second", "hasty", "doomed"]) yield* a.run(Effect.andThen(start(id), Effect.sleep(1_000)))
+  expect(yield* a.run(Effect.andThen(interrupt("doomed"), finish("doomed")))).toBe("interrupted")
   yield* Effect.delay(a.stop, 2_000)
   const b = yield* host("b", [layer, worker(log)], options)
   yield* Effect.sleep(20_000)
-  const results = together(["first", "second", "hasty"], (id) => Effect.zipRight(signal("go", "!", id), finish(id)))
+  const results = together(["first", "second", "hasty"], (id) => Effect.andThen(signal("go", "!", id), finish(id)))
   expect(yield* b.run(results)).toEqual(["first!", "second!", "late!"])
   expect(yield* statusAfter(b, 1_000, "doomed")).toBe("interrupted")
   expect(log).toEqual(["first", "second"])
@@ -237,7 +237,7 @@ for (const [repair, result] of [["the provider returns", "a"], ["an interruption
 
 /** Thirty workers of the plain queue, which allows two attempts. */
 const plainWorkers = (work) =>
-  Layer.scopedDiscard(Effect.forkScoped(together(range(30), () => Effect.forever(take(work)))))
+  Layer.effectDiscard(Effect.forkScoped(together(range(30), () => Effect.forever(take(work)))))
 
 for (const crashes of [1, 2]) {
   story(`items with two attempts resume together after ${crashes} crashes`, function*({ host, log }) {
@@ -254,11 +254,11 @@ for (const killers of [["bad"], ["bad", "worse"]]) {
   story(`${killers.length} killers among 20 items cost six crashes each`, function*({ host, log, logged }) {
     const ids = range(20).map(String)
     const kills = yield* Queue.unbounded()
-    const kill = Effect.zipRight(Effect.delay(Queue.offer(kills, "kill"), 500), Effect.never)
+    const kill = Effect.andThen(Effect.delay(Queue.offer(kills, "kill"), 500), Effect.never)
     const work = (id) => killers.includes(id) ? kill : Effect.as(Effect.sleep(8_000), id)
     const a = yield* host("a", [capturing(Job).toLayer(({ id }) => print(id)), worker(log, work, 30)], queues())
     const starts = (id) => log.filter((one) => one === id).length
-    yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(kills), a.restart())))
+    yield* Effect.forkChild(Effect.forever(Effect.andThen(Queue.take(kills), a.restart())))
     yield* a.run(together(ids, (id) => start(id)))
     yield* Effect.exit(a.run(together(killers, (id) => start(id))))
 
@@ -277,9 +277,9 @@ for (const killers of [["bad"], ["bad", "worse"]]) {
 
 story("a killer is given up also if defects hold its execution, which says why", function*({ host, log }) {
   const kills = yield* Queue.unbounded()
-  const kill = Effect.zipRight(Effect.delay(Queue.offer(kills, "kill"), 500), Effect.never)
+  const kill = Effect.andThen(Effect.delay(Queue.offer(kills, "kill"), 500), Effect.never)
   const a = yield* host("a", [printing, worker(log, () => kill)], queues())
-  yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(kills), a.restart())))
+  yield* Effect.forkChild(Effect.forever(Effect.andThen(Queue.take(kills), a.restart())))
   yield* Effect.exit(a.run(start("bad")))
   yield* Effect.sleep(600_000)
   expect(log).toHaveLength(6)

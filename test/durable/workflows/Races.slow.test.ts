@@ -1,6 +1,6 @@
 /** The first success wins a race, whatever its branches are made of, and a replay keeps the winner. */
-import { Activity, DurableClock, DurableDeferred } from "@effect/workflow"
 import { Effect } from "effect"
+import { Activity, DurableClock, DurableDeferred } from "effect/workflow"
 import { expect } from "vitest"
 import { together } from "../actors/stage.js"
 import { body, finish, poll, race, signal, signalOf, start, stateOf, story, wait } from "./office.js"
@@ -18,7 +18,7 @@ story("the fastest activity wins, and the others are interrupted for good", func
       return `${winner} ${yield* wait("end")}`
     })
   )
-  yield* a.run(Effect.zipRight(start(), Effect.delay(signal("end"), 5_000)))
+  yield* a.run(Effect.andThen(start(), Effect.delay(signal("end"), 5_000)))
   expect(yield* a.run(finish())).toBe("air end")
   expect(log.toSorted()).toEqual(["air", "cut rail", "cut sea", "rail", "sea"])
 }, { seeds: 2 })
@@ -51,7 +51,7 @@ story("activities that sleep durably race by their deadlines, and keep the winne
       return `${winner} ${yield* wait("end")}`
     })
   )
-  yield* a.run(Effect.zipRight(start(), Effect.delay(signal("end"), 12_000)))
+  yield* a.run(Effect.andThen(start(), Effect.delay(signal("end"), 12_000)))
   expect(yield* a.run(finish())).toBe("soon end")
 })
 
@@ -95,7 +95,7 @@ story("an activity beats a signal, whose late arrival disturbs no later activity
       return `${winner} ${yield* step("next", Effect.sleep(3_000))}`
     })
   )
-  yield* a.run(Effect.zipRight(start(), Effect.delay(signal("late"), 3_000)))
+  yield* a.run(Effect.andThen(start(), Effect.delay(signal("late"), 3_000)))
   expect(yield* a.run(finish())).toBe("quick next")
   expect(log).toEqual(["quick", "next"])
 })
@@ -106,9 +106,9 @@ story("a race of waits is suspended, and the next host enters no branch of a dec
     return `${yield* race("r", [branch("x"), branch("y")])} ${yield* wait("end")}`
   })
   const a = yield* host("a", layer)
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(3_000)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(3_000)))
   expect(yield* a.run(Effect.all([poll(), stateOf()]))).toMatchObject([{ _tag: "Suspended" }, { job: 0 }])
-  yield* a.run(Effect.zipRight(signal("y"), Effect.sleep(500)))
+  yield* a.run(Effect.andThen(signal("y"), Effect.sleep(500)))
   yield* a.kill
   log.length = 0
   const b = yield* host("b", layer)
@@ -129,7 +129,7 @@ story("a branch that sleeps in memory beats a missing signal, and delays no stop
   const b = yield* host("b", layer)
   const rests = { job: 0, waits: ["deferred end"] }
   expect(yield* b.run(Effect.delay(together(ids, (id) => stateOf(id)), 8_000))).toMatchObject([rests, rests])
-  const results = together(ids, (id) => Effect.zipRight(signal("end", "end", id), finish(id)))
+  const results = together(ids, (id) => Effect.andThen(signal("end", "end", id), finish(id)))
   expect(yield* b.run(results)).toEqual(["too late end", "too late end"])
 })
 
@@ -143,7 +143,7 @@ story("the loser of a race runs the activity in its finalizer, once", function*(
       return `${winner} ${yield* wait("end")}`
     })
   )
-  yield* a.run(Effect.zipRight(start(), Effect.delay(signal("end"), 4_000)))
+  yield* a.run(Effect.andThen(start(), Effect.delay(signal("end"), 4_000)))
   expect(yield* a.run(finish())).toBe("bell end")
   expect(log).toEqual(["withdraw", "withdrawn"])
 })

@@ -4,10 +4,10 @@ import { createHash } from "node:crypto"
 import { Actor, ActorChange, DurableActor, DurableActors } from "synod"
 import { draftOf } from "synod/durable/actors/internal/step/self"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { actorIdOf } from "synod/durable/workflows/internal/execution/data"
 import { editionTag, Execution, Signal, Start } from "synod/durable/workflows/internal/execution/declaration"
 import { digestOf } from "synod/durable/workflows/internal/payloads"
-import { edition } from "synod/edition/Workflows"
 import { expect, it } from "vitest"
 import { ask } from "../actors/bank.js"
 import { deadLetters, puppet, range, together } from "../actors/stage.js"
@@ -94,14 +94,14 @@ for (const [workflow, key] of edition === 3 ? [[Job, "a"]] : [[Job, "a"], [Compo
     const Foreign = foreignEngine(`0${digestOf({ id: "a" })}`)
     const a = yield* office.start("a", DurableActors.layer([Foreign]))
     yield* a.run(ask(Foreign, actorId, startOf(other)))
-    yield* Effect.zipRight(Effect.delay(a.stop, "5 minutes"), office.restorePaused)
+    yield* Effect.andThen(Effect.delay(a.stop, "5 minutes"), office.restorePaused)
 
     const Parent = declare("Parent")
     const b = yield* host("b", [
       workflow.toLayer(({ id }) => office.step(id)),
       capturing(Parent).toLayer(() => workflow.execute({ id: "a" }))
     ])
-    yield* b.run(Effect.zipRight(DurableActors.resume("store"), start("a", workflow)))
+    yield* b.run(Effect.andThen(DurableActors.resume("store"), start("a", workflow)))
     const refusal = expect.stringMatching(`has ended as succeeded.*purge WorkflowExecution ${actorId}`)
     const results = Effect.all([finish("a", workflow), finish("p", Parent), finish("b", workflow)])
     expect([yield* b.run(results), log]).toEqual([[refusal, refusal, "b"], ["b"]])
@@ -164,7 +164,7 @@ story("a start waits for the end of the deploy that adds the engine, or is refus
   expect(refusals.length).toBeGreaterThan(0)
   for (const refusal of refusals) expect(refusal).toMatch(/WorkflowExecution.*No host that can read it/)
   expect(office.log.filter((name) => name.startsWith("first"))).toHaveLength(ids.length - refusals.length)
-  const results = yield* Effect.fork(a.run(together(ids, (id) => finish(id))))
+  const results = yield* Effect.forkChild(a.run(together(ids, (id) => finish(id))))
   yield* Effect.delay(old.stop, 20_000)
   expect(yield* Fiber.join(results)).toEqual(ids)
   expect(office.log.filter((name) => name.startsWith("first"))).toHaveLength(ids.length)

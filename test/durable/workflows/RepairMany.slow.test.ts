@@ -1,6 +1,6 @@
 /** A repair of many tells what it repeats, skips what is in doubt, and lists only what concerns it. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Clock, Effect, Schedule } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { operatorOf } from "synod/durable/workflows/internal/operations/operator"
@@ -36,7 +36,7 @@ story("a restart skips an execution whose compensation has ignored a failed refu
   const refund = step("refund", Effect.fail("closed"))
   const compensations = {
     alone: Effect.ignore(refund),
-    mailed: Effect.ignore(Effect.zipRight(Effect.ignore(refund), step("mail"))),
+    mailed: Effect.ignore(Effect.andThen(Effect.ignore(refund), step("mail"))),
     scheduled: Effect.ignore(scheduled(refund))
   }
   const layer = body(function*(id) {
@@ -66,7 +66,7 @@ story("a compensation that has called no actor does not show that a debit was un
   const ids = Object.keys(refunds)
   let isBroken = true
   const layer = body(function*(id) {
-    const refund = Effect.orDie(Effect.zipRight(step("cancel"), refunds[id]))
+    const refund = Effect.orDie(Effect.andThen(step("cancel"), refunds[id]))
     yield* Workflow.withCompensation(step("debit", add(id, -5)), () => refund)
     return yield* step("pay", isBroken ? Effect.fail("no answer") : Effect.void)
   })

@@ -1,6 +1,6 @@
 /** An operator who has only the key finds an execution, and repairs it. Sums of actors show what has taken effect. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
@@ -31,7 +31,7 @@ const buggy = (times = 1) => Effect.suspend(() => times-- > 0 ? Effect.die(new T
 const debitOf = (step, name, before = Effect.void) =>
   Workflow.withCompensation(
     step(name, add(name, -5)),
-    () => Effect.orDie(step(`refund ${name}`, Effect.zipRight(before, add(name, 5))))
+    () => Effect.orDie(step(`refund ${name}`, Effect.andThen(before, add(name, 5))))
   )
 
 story("a key finds its executions, also if the payload does not show it", function*({ caller, host }) {
@@ -91,7 +91,7 @@ story("a wrong signal is refused, or can be replaced if the node could not check
 })
 
 story("a failed compensation is kept and shown at each host, until it is dismissed", function*({ host, step }) {
-  const layer = capturing(Job).toLayer(() => Effect.zipRight(debitOf(step, "x", buggy()), Effect.fail("no")))
+  const layer = capturing(Job).toLayer(() => Effect.andThen(debitOf(step, "x", buggy()), Effect.fail("no")))
   const settings = { ...options, engine: { retention: "10 seconds" } }
   const a = yield* host("a", layer, settings)
   yield* a.run(finish())
@@ -127,12 +127,12 @@ for (const [ending, result] of [[signal("go"), "failed: no"], [interrupt(), "int
             Effect.all([
               step("first"),
               sleep("rest", "70 seconds"),
-              step("second", Effect.zipRight(add("y", 1), step("inner", bug))),
+              step("second", Effect.andThen(add("y", 1), step("inner", bug))),
               add("z", 1)
             ])
           ))
         yield* Workflow.withCompensation(step("z"), () => add("z", 1))
-        return yield* Effect.zipRight(wait("go"), Effect.fail("no"))
+        return yield* Effect.andThen(wait("go"), Effect.fail("no"))
       }, capturing(Job)),
       options
     )
@@ -144,7 +144,7 @@ for (const [ending, result] of [[signal("go"), "failed: no"], [interrupt(), "int
     yield* a.run(finish())
     expect(yield* a.run(retry(Job, "a", { revision }))).toBe(false)
     expect(yield* a.run(outcomeOf(dismiss(Job, "a", { revision })))).toBe("Conflict")
-    expect(yield* a.run(Effect.zipRight(retry(Job, "a"), finish()))).toBe(result)
+    expect(yield* a.run(Effect.andThen(retry(Job, "a"), finish()))).toBe(result)
     expect(log).toEqual(["second", "inner", "second", "inner"])
     expect(yield* a.run(sums("x", "y", "z"))).toEqual([0, 1, 2])
     expect((yield* a.run(describe(Job, "a"))).needsAttention).toBe(false)
@@ -226,7 +226,7 @@ story(
     const bug = buggy()
     const a = yield* host("a", [
       body(function*() {
-        const work = Effect.zipRight(step("slow", Effect.sleep(5_000)), step("work", bug))
+        const work = Effect.andThen(step("slow", Effect.sleep(5_000)), step("work", bug))
         return (yield* Effect.all([sleep("rest", "2 minutes"), Child.execute({ id: "c" }), work], { concurrency: 3 }))[
           1
         ]
@@ -247,18 +247,18 @@ story("a child restarts only if no parent has acted on its failure", function*({
       if (id === "undone") yield* undoable("hold")
       if (id === "unawaited") return yield* Effect.as(start(id, Child), "")
       const child = Child.execute({ id })
-      return yield* id === "handled" ? Effect.catchAllCause(child, () => step("other")) : child
+      return yield* id === "handled" ? Effect.catchCause(child, () => step("other")) : child
     }, capturing(Job)),
     capturing(Child).toLayer(() => step("work", bug))
   ])
   yield* a.run(
-    Effect.zipRight(together(["a", "undone", "handled", "unawaited"], (id) => finish(id)), Effect.sleep(5_000))
+    Effect.andThen(together(["a", "undone", "handled", "unawaited"], (id) => finish(id)), Effect.sleep(5_000))
   )
   expect(yield* a.run(refusalOf(restart({}, "undone", Child)))).toMatch(/its parent.*has run its compensations/)
   expect(yield* a.run(refusalOf(restart({}, "handled", Child)))).toMatch(/its parent.*succeeded/)
   expect((yield* a.run(restart({}, "unawaited", Child))).parents).toEqual([])
   expect((yield* a.run(restart({}, "a", Child))).parents).toMatchObject([{ workflow: "Job" }])
-  expect(yield* a.run(Effect.zipRight(restart(), finish()))).toBe("work")
+  expect(yield* a.run(Effect.andThen(restart(), finish()))).toBe("work")
 }, { crashes: true })
 
 story("a restart begins at an activity that a timeout has cut off", function*({ host, step }) {
@@ -266,7 +266,7 @@ story("a restart begins at an activity that a timeout has cut off", function*({ 
   const a = yield* host("a", capturing(Job).toLayer(() => Effect.orDie(Effect.timeout(step("pay", work), 5_000))))
   yield* a.run(finish())
   work = Effect.void
-  expect(yield* a.run(Effect.zipRight(restart(), finish()))).toBe("pay")
+  expect(yield* a.run(Effect.andThen(restart(), finish()))).toBe("pay")
 })
 
 const compensated = Workflow.withCompensation
@@ -313,20 +313,20 @@ for (const [title, [undone, program]] of Object.entries(undoings)) {
 
 story("a restart does not renew an inner activity of a concurrent step", function*({ host, step }) {
   const both = Effect.all([step("debit", Effect.sleep(3_000)), step("other", step("fee"))], { concurrency: 2 })
-  const a = yield* host("a", Job.toLayer(() => Effect.zipRight(both, Effect.fail("no"))))
+  const a = yield* host("a", Job.toLayer(() => Effect.andThen(both, Effect.fail("no"))))
   yield* a.run(finish())
   expect(yield* a.run(refusalOf(restart({ undone: ["debit"] })))).toMatch(/"fee" may belong/)
 })
 
 story("a retry repeats an activity that a fallback has replaced only by force", function*({ host, log, step }) {
-  const refund = Effect.catchAllCause(step("card", Effect.fail("down")), () => step("voucher"))
-  const undo = Effect.orDie(Effect.zipRight(refund, buggy()))
+  const refund = Effect.catchCause(step("card", Effect.fail("down")), () => step("voucher"))
+  const undo = Effect.orDie(Effect.andThen(refund, buggy()))
   const a = yield* host(
     "a",
-    capturing(Job).toLayer(() => Effect.zipRight(compensated(step("debit"), () => undo), Effect.fail("no")))
+    capturing(Job).toLayer(() => Effect.andThen(compensated(step("debit"), () => undo), Effect.fail("no")))
   )
-  const { revision } = yield* a.run(Effect.zipRight(finish(), describe(Job, "a")))
+  const { revision } = yield* a.run(Effect.andThen(finish(), describe(Job, "a")))
   expect(yield* a.run(refusalOf(retry(Job, "a", { revision })))).toMatch(/"card" would run again/)
-  yield* a.run(Effect.zipRight(retry(Job, "a", { force: true }), finish()))
+  yield* a.run(Effect.andThen(retry(Job, "a", { force: true }), finish()))
   expect(log).toEqual(["debit", "card", "voucher", "card"])
 }, { crashes: true })

@@ -1,6 +1,6 @@
 /** The calls of an activity take effect once, whoever repeats it. */
-import { Activity } from "@effect/workflow"
 import { Clock, Effect, Schedule } from "effect"
+import { Activity } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, puppet } from "../actors/stage.js"
@@ -15,7 +15,7 @@ story("a call takes effect once if Effect repeats its activity", function*({ hos
     body(function*() {
       return yield* step(
         "pay",
-        Effect.zipRight(Effect.orDie(call(Wallet, "w", "note debit")), Child.execute({ id: "c" }))
+        Effect.andThen(Effect.orDie(call(Wallet, "w", "note debit")), Child.execute({ id: "c" }))
       )
     }, capturing(Job)),
     body(function*() {
@@ -66,7 +66,7 @@ for (const isNamedByAttempt of [false, true]) {
             (n) => step(isNamedByAttempt ? `debit ${n}` : "debit", note("debit"))
           )
           const send = Effect.tapError(step("send", provider), () => step("refund", note("refund")))
-          return yield* Activity.retry(Effect.zipRight(debit, send), { times: 1 })
+          return yield* Activity.retry(Effect.andThen(debit, send), { times: 1 })
         }),
         { actors: [Wallet] }
       )
@@ -84,7 +84,7 @@ story("the activities of other branches do not block a retry that repeats its ca
   const failed = new Set()
   const pay = (millis) => {
     const provider = Effect.suspend(() => failed.has(millis) ? Effect.void : (failed.add(millis), Effect.fail("busy")))
-    const work = Effect.zipRight(Effect.orDie(call(Wallet, "w", `note ${millis}`)), Effect.delay(provider, millis))
+    const work = Effect.andThen(Effect.orDie(call(Wallet, "w", `note ${millis}`)), Effect.delay(provider, millis))
     return Effect.retry(step(`pay ${millis}`, work), Schedule.spaced(millis === 100 ? 2_000 : 10))
   }
   const all = Effect.as(Effect.forEach([100, 200, 300], pay, { concurrency: 2 }), "paid")

@@ -1,6 +1,6 @@
 /** A replay takes the decisions of the first run, or is blocked with the cause. */
-import { Activity, DurableClock } from "@effect/workflow"
 import { Clock, Effect, Fiber, Schema } from "effect"
+import { Activity, DurableClock } from "effect/workflow"
 import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
@@ -71,11 +71,11 @@ story(
           success: Schema.Number,
           execute: Effect.map(Clock.currentTimeMillis, (now) => now + 200_000)
         })
-        const late = yield* Effect.orElse(
+        const late = yield* Effect.catch(
           Effect.timeout(step("hangs", Effect.never), "30 seconds"),
           () => step("instead")
         )
-        const fork = yield* Effect.fork(Effect.delay(step("forked"), 20_000))
+        const fork = yield* Effect.forkChild(Effect.delay(step("forked"), 20_000))
         yield* together([0, 15_000], (delay) => Effect.delay(together([1, 2], (n) => step(`${delay} ${n}`)), delay))
         yield* Fiber.join(fork)
         yield* DurableClock.sleep({ name: "until", duration: Math.max(0, due - (yield* Clock.currentTimeMillis)) })
@@ -85,7 +85,7 @@ story(
     )
     yield* a.run(start())
     yield* Effect.sleep("10 minutes")
-    expect(yield* a.run(Effect.zipRight(signal("end"), Effect.timeout(finish(), "5 minutes")))).toBe("instead end")
+    expect(yield* a.run(Effect.andThen(signal("end"), Effect.timeout(finish(), "5 minutes")))).toBe("instead end")
     expect(log).toHaveLength(new Set(log).size)
   },
   { seeds: 2 }
@@ -158,7 +158,7 @@ story("a patch applies only where no earlier run has passed", function*(office) 
       return [early, atWait, late].join()
     })
   const b = yield* deploy(office, release(false), release(true))
-  const both = together(["a", "b"], (id) => Effect.zipRight(signal("go", "", id), finish(id)))
+  const both = together(["a", "b"], (id) => Effect.andThen(signal("go", "", id), finish(id)))
   expect(yield* b.run(both)).toEqual(["false,false,true", "true,true,true"])
 })
 

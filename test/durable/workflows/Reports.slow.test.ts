@@ -1,6 +1,6 @@
 /** Faults that users of other workflow engines have reported in public. Each group names its report below github.com. */
-import { DurableClock } from "@effect/workflow"
 import { Effect, Fiber, Random } from "effect"
+import { DurableClock } from "effect/workflow"
 import { ActorStore, DurableActors } from "synod"
 import { describe, expect } from "vitest"
 import { scaled, sized } from "../../scale.js"
@@ -37,7 +37,7 @@ describe("every completion wakes its waiter (Effect-TS/effect/issues/6318)", () 
         start(id),
         id.startsWith("signal") ? Effect.delay(signal("go", "", id), Number(id.split(" ")[1])) : Effect.void
       ])
-    yield* a.run(Effect.zipRight(together(ids, play), Effect.sleep(1_000)))
+    yield* a.run(Effect.andThen(together(ids, play), Effect.sleep(1_000)))
     // a further start might wake an execution, so this only reads
     const states = yield* a.run(together(ids, (id) => stateOf(id)))
     expect(ids.filter((_, n) => states[n].status !== "succeeded")).toEqual([])
@@ -61,7 +61,7 @@ describe("a deploy changes no result (Effect-TS/effect/pull/7485)", () => {
     ]
     for (const name of ["a", "b", "c", "d"]) {
       const node = yield* host(name, layers, { handoverTimeout: 200 })
-      yield* Effect.zipRight(node.run(start()), Effect.delay(node.stop, 1_000))
+      yield* Effect.andThen(node.run(start()), Effect.delay(node.stop, 1_000))
     }
     expect(yield* (yield* host("e", layers)).run(finish())).toBe("long,of the child")
     expect(log.toSorted()).toEqual(["long", "of the child"].flatMap((name) => Array(5).fill(name)))
@@ -76,7 +76,7 @@ describe("unchanged code is never blocked (temporalio/sdk-typescript/issues/1744
       orders.push(order)
       const leaf = (name) =>
         Effect.gen(function*() {
-          yield* step(name, Effect.flatMap(Random.nextIntBetween(0, 50), Effect.sleep))
+          yield* step(name, Effect.flatMap(Random.nextIntBetween(0, 50, { halfOpen: true }), Effect.sleep))
           order.push(name)
           yield* name.endsWith("0") ? wait(name) : timer(name, 2_000 * name[0] + 100)
           // its name depends on the order of all results so far
@@ -125,9 +125,9 @@ describe("batches split, and oversized values fail visibly (temporalio/sdk-types
   story("an oversized signal fails its sender, and the execution takes the next one", function*({ host }) {
     const a = yield* host("a", waiter, small)
     yield* a.run(start())
-    const refusal = yield* a.run(Effect.catchAllDefect(signal("go", "x".repeat(20_000)), Effect.succeed))
+    const refusal = yield* a.run(Effect.catchDefect(signal("go", "x".repeat(20_000)), Effect.succeed))
     expect(refusal.message).toMatch(/has not got the signal go, because .*the maximum is 20000/)
-    expect(yield* a.run(Effect.zipRight(signal("go"), finish()))).toBe("go")
+    expect(yield* a.run(Effect.andThen(signal("go"), finish()))).toBe("go")
   }, { crashes: true })
 })
 
@@ -149,7 +149,7 @@ describe("each suspension has something that can end it (restatedev/restate/issu
         return yield* Child.execute({ id: id === "hen" ? "egg" : "hen" })
       }, Child)
     )
-    yield* a.run(Effect.zipRight(start("hen", Child), Effect.delay(interrupt("hen", Child), 3_000)))
+    yield* a.run(Effect.andThen(start("hen", Child), Effect.delay(interrupt("hen", Child), 3_000)))
     expect(yield* a.run(together(["hen", "egg"], (id) => finish(id, Child)))).toEqual(["interrupted", "interrupted"])
   })
 
@@ -160,9 +160,9 @@ describe("each suspension has something that can end it (restatedev/restate/issu
         return yield* race("r", range(100).map((n) => wait(`${n}`)))
       })
     )
-    yield* a.run(Effect.zipRight(start(), Effect.sleep(3_000)))
+    yield* a.run(Effect.andThen(start(), Effect.sleep(3_000)))
     expect(yield* a.run(stateOf())).toMatchObject({ status: "waiting", job: 0 })
-    expect(yield* a.run(Effect.zipRight(signal("99"), Effect.timeout(finish(), 1_000)))).toBe("99")
+    expect(yield* a.run(Effect.andThen(signal("99"), Effect.timeout(finish(), 1_000)))).toBe("99")
   })
 })
 
@@ -170,14 +170,14 @@ describe("early signals are bounded and expire (restatedev/restate/issues/4909)"
   story("the sender of one too many learns of it, and a start lifts the limit", function*({ host }) {
     const a = yield* host("a", waiter, { engine: { maxEarlySignals: 2 } })
     yield* a.run(Effect.all([signal("x"), signal("y"), signal("x")]))
-    const refusal = yield* a.run(Effect.catchAllDefect(signal("go", "refused"), Effect.succeed))
+    const refusal = yield* a.run(Effect.catchDefect(signal("go", "refused"), Effect.succeed))
     expect(refusal.message).toMatch(/it has not started, and has 2 signals \(maxEarlySignals\)/)
     expect(yield* a.run(Effect.all([start(), signal("z"), signal("go"), finish()]))).toContain("go")
   }, { crashes: true })
 
   story("signals without a start leave nothing, and further ones do not prolong them", function*({ host, keys }) {
     const a = yield* host("a", waiter, { engine: { earlySignalLifetime: 5_000 } })
-    yield* a.run(Effect.zipRight(signal("go", "stale"), Effect.delay(signal("other"), 4_000)))
+    yield* a.run(Effect.andThen(signal("go", "stale"), Effect.delay(signal("other"), 4_000)))
     expect(yield* a.run(stateOf())).toMatchObject({ status: "early", signals: 2 })
     yield* Effect.sleep(2_000)
     expect(yield* a.run(Effect.all([stateOf(), all(DurableActors.reminders)]))).toEqual([undefined, []])
@@ -229,9 +229,9 @@ describe("recovery outlives errors of the store (dbos-inc/dbos-transact-py/issue
       })
       const ids = range(6).map(String)
       const a = yield* host("a", layer)
-      yield* Effect.zipRight(a.run(together(ids, (id) => start(id))), Effect.delay(a.kill, 500))
+      yield* Effect.andThen(a.run(together(ids, (id) => start(id))), Effect.delay(a.kill, 500))
       replays = disk.failures = 0
-      const restarted = yield* Effect.fork(host("b", layer, { engine: { maxRunning: 2 } }))
+      const restarted = yield* Effect.forkChild(host("b", layer, { engine: { maxRunning: 2 } }))
       yield* Effect.sleep(40_000)
       disk.isDown = false
       expect(disk.failures).toBeGreaterThan(0)
@@ -249,7 +249,7 @@ describe("a blocked execution says why (dbos-inc/dbos-transact-golang/issues/479
       return yield* Effect.as(timer("night", 5_000), "awake")
     })
     const a = yield* host("a", layer)
-    yield* Effect.zipRight(a.run(start()), Effect.delay(a.stop, 3_000))
+    yield* Effect.andThen(a.run(start()), Effect.delay(a.stop, 3_000))
     const b = yield* host("b", [])
     const detail = expect.stringContaining("no version 1 of the workflow Job")
     expect(yield* b.run(Effect.delay(stateOf(), 12_000))).toMatchObject({ status: "blocked", detail })

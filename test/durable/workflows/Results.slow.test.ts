@@ -1,7 +1,7 @@
 /** Values, errors and defects come back from the history as their Schemas describe them. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
-import { Activity, DurableClock, DurableDeferred, DurableQueue } from "@effect/workflow"
 import { Cause, Clock, Effect, Exit, Layer, Schema } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import { Activity, DurableClock, DurableDeferred, DurableQueue } from "effect/workflow"
 import { expect } from "vitest"
 import { together } from "../actors/stage.js"
 import { body, capturing, declare, finish, Job, signal, signalOf, start, story, wait } from "./office.js"
@@ -13,11 +13,11 @@ const replay = timer("replay", 3_000)
 const tokenOf = (deferred, id, workflow = Job) =>
   DurableDeferred.tokenFromPayload(deferred, { workflow, payload: { id } })
 
-class Declined extends Schema.TaggedError<Declined>()("Declined", { at: Schema.DateFromNumber }) {}
+class Declined extends Schema.TaggedError<Declined>()("Declined", { at: Schema.DateFromMillis }) {}
 
 story("dates, classes, null and nothing keep their types on each way through the store", function*({ host }) {
   const cases = {
-    date: [Schema.DateFromNumber, new Date(86_400_000)],
+    date: [Schema.DateFromMillis, new Date(86_400_000)],
     class: [Declined, new Declined({ at: new Date(5) })],
     null: [Schema.NullOr(Schema.String), null],
     nothing: [Schema.Void, undefined],
@@ -25,7 +25,7 @@ story("dates, classes, null and nothing keep their types on each way through the
   }
   const seen = []
   const tours = Object.entries(cases).map(([name, [success, value]]) => {
-    const workflow = declare(name, { success, payload: { id: Schema.String, at: Schema.DateFromNumber } })
+    const workflow = declare(name, { success, payload: { id: Schema.String, at: Schema.DateFromMillis } })
     const deferred = DurableDeferred.make("d", { success })
     const layer = workflow.toLayer(({ at }) =>
       Effect.gen(function*() {
@@ -39,7 +39,7 @@ story("dates, classes, null and nothing keep their types on each way through the
     const payload = { id: "a", at: new Date(7) }
     const tour = DurableDeferred.tokenFromPayload(deferred, { workflow, payload }).pipe(
       Effect.flatMap((token) => DurableDeferred.succeed(deferred, { token, value })),
-      Effect.zipRight(workflow.execute(payload))
+      Effect.andThen(workflow.execute(payload))
     )
     return { layer, tour, value }
   })
@@ -57,7 +57,7 @@ story("an error of an activity reaches the compensation and the caller as its cl
     body(function*() {
       yield* Pay.withCompensation(
         step("hold"),
-        (value, cause) => Effect.zipRight(replay, Effect.sync(() => causes.push([value, Cause.squash(cause)])))
+        (value, cause) => Effect.andThen(replay, Effect.sync(() => causes.push([value, Cause.squash(cause)])))
       )
       const execute = Effect.fail(new Declined({ at: new Date(5) }))
       return yield* Activity.make({ name: "charge", error: Declined, execute })
@@ -93,7 +93,7 @@ story("a defect of an activity is recorded, can be caught, and needs no JSON", f
     body(function*(id) {
       const outcome = yield* Effect.exit(step(id, Effect.die(id === "text" ? "plain text" : odd)))
       yield* replay
-      return yield* id === "caught" ? Effect.catchAllCause(outcome, () => step("report")) : outcome
+      return yield* id === "caught" ? Effect.catchCause(outcome, () => step("report")) : outcome
     }, capturing(Job))
   )
   expect(yield* a.run(Effect.all([finish("caught"), finish("text")]))).toEqual(["report", "died: plain text"])
@@ -162,10 +162,10 @@ story("a timer keeps its deadline through replays and a kill, also a fractional 
     return `${(yield* now("after")) - before}`
   })
   const a = yield* host("a", layer)
-  yield* a.run(Effect.zipRight(start(), Effect.delay(signal("x"), 3_000)))
+  yield* a.run(Effect.andThen(start(), Effect.delay(signal("x"), 3_000)))
   yield* Effect.delay(a.kill, 3_000)
   const b = yield* host("b", layer)
-  const slept = Number(yield* b.run(Effect.zipRight(signal("y"), finish())))
+  const slept = Number(yield* b.run(Effect.andThen(signal("y"), finish())))
   expect(slept).toBeGreaterThan(20_000.5)
   expect(slept).toBeLessThan(20_500)
 })

@@ -1,6 +1,6 @@
 /** A further round of a retry has the effects of its uses once. Other loops get new uses, and no signal twice. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Schedule, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { DurableActor } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
@@ -31,7 +31,7 @@ for (const [name, retry] of Object.entries(retries)) {
     story(`${name} debits once, and refunds at most once after ${failures} failures`, function*({ host, step }) {
       const refund = () => Effect.orDie(step("refund", note("refund")))
       const debit = Workflow.withCompensation(step("debit", note("debit")), refund)
-      const a = yield* serve(host, retry(Effect.zipRight(debit, step("ship", atFirst(failures, Effect.fail("busy"))))))
+      const a = yield* serve(host, retry(Effect.andThen(debit, step("ship", atFirst(failures, Effect.fail("busy"))))))
       expect(yield* outcomeAfter(a, 300_000))
         .toEqual(failures === 2 ? ["succeeded", ["debit"]] : ["failed", ["debit", "refund"]])
     })
@@ -42,7 +42,7 @@ story("a child in a retry is compensated once, by each of its compensations", fu
   const Child = declare("Child")
   const undo = (name) => Workflow.withCompensation(() => Effect.orDie(step(name)))
   const child = Child.execute({ id: "c" }).pipe(undo("inner"), undo("outer"))
-  const whole = Effect.retry(Effect.zipRight(child, step("ship", Effect.fail("busy"))), { times: 1 })
+  const whole = Effect.retry(Effect.andThen(child, step("ship", Effect.fail("busy"))), { times: 1 })
   const a = yield* serve(host, whole, Child.toLayer(() => Effect.succeed("")))
   expect([yield* statusAfter(a, 5_000), log]).toEqual(["failed", ["ship", "ship", "outer", "inner"]])
 })
@@ -50,14 +50,14 @@ story("a child in a retry is compensated once, by each of its compensations", fu
 story("an inner retry does not take the use before its loop for its own", function*({ host, step }) {
   const check = step("check", atFirst(1, Effect.fail("busy")))
   const pay = step("pay", note("pay"))
-  const inner = Effect.retry(Effect.zipRight(check, pay), { times: 1 })
-  const a = yield* serve(host, Effect.retry(Effect.zipRight(pay, inner), { times: 1 }))
+  const inner = Effect.retry(Effect.andThen(check, pay), { times: 1 })
+  const a = yield* serve(host, Effect.retry(Effect.andThen(pay, inner), { times: 1 }))
   expect(yield* outcomeAfter(a, 5_000)).toEqual(["blocked", ["pay"]])
 }, { crashes: true })
 
 for (const isOneObject of [false, true]) {
   story(`the round after an ignored failure is a new use, of one object: ${isOneObject}`, function*({ host, step }) {
-    const work = Effect.zipRight(note("bill"), atFirst(1, Effect.fail("no mail")))
+    const work = Effect.andThen(note("bill"), atFirst(1, Effect.fail("no mail")))
     const bill = isOneObject ? step("bill", work) : Effect.suspend(() => step("bill", work))
     const a = yield* serve(host, Effect.repeat(Effect.ignore(bill), { times: 2 }))
     expect(yield* outcomeAfter(a, 5_000)).toEqual(["succeeded", ["bill", "bill", "bill"]])
@@ -66,9 +66,9 @@ for (const isOneObject of [false, true]) {
 
 const approval = (n) => race(`end ${n}`, [wait("approval"), Effect.as(sleep(`timeout ${n}`, "3 days"), "")])
 const waits = {
-  "a loop": (pay) => Effect.forEach([1, 2], () => Effect.zipRight(wait("approval"), pay)),
+  "a loop": (pay) => Effect.forEach([1, 2], () => Effect.andThen(wait("approval"), pay)),
   "a loop of races": (pay) => Effect.forEach([1, 2], (n) => Effect.all([approval(n), pay, sleep("rest", "2 minutes")])),
-  "concurrent races": (pay) => together([1, 2], (n) => Effect.zipRight(approval(n), pay))
+  "concurrent races": (pay) => together([1, 2], (n) => Effect.andThen(approval(n), pay))
 }
 
 for (const [name, place] of Object.entries(waits)) {
@@ -87,7 +87,7 @@ for (const [name, place] of Object.entries(waits)) {
 story("a wait that has lost its race has received nothing", function*({ host }) {
   const round = race("end", [wait("approval"), Effect.as(sleep("timeout", "2 minutes"), "")])
   const whole = Effect.repeat(round, { until: (value) => value !== "" })
-  const a = yield* serve(host, Effect.zipRight(whole, sleep("rest", "2 minutes")))
+  const a = yield* serve(host, Effect.andThen(whole, sleep("rest", "2 minutes")))
   yield* Effect.delay(a.run(signal("approval")), 300_000)
   expect(yield* statusAfter(a, 200_000)).toBe("succeeded")
 })
@@ -95,7 +95,7 @@ story("a wait that has lost its race has received nothing", function*({ host }) 
 story("a result outside of its Schema blocks its execution", function*({ host, undoable }) {
   let paid = 0
   const pay = Activity.make({ name: "pay", success: Schema.Int, execute: Effect.sync(() => ++paid + 0.5) })
-  const a = yield* serve(host, Effect.zipRight(undoable("debit"), pay))
+  const a = yield* serve(host, Effect.andThen(undoable("debit"), pay))
   expect([yield* statusAfter(a, 20_000), paid]).toEqual(["blocked", 1])
   yield* a.run(interrupt())
   expect([yield* statusAfter(a, 20_000), paid]).toEqual(["interrupted", 1])
@@ -103,18 +103,18 @@ story("a result outside of its Schema blocks its execution", function*({ host, u
 
 story("an attempt that omits a call is blocked, until a resume with force", function*({ host, log, step }) {
   const provider = Effect.tapError(atFirst(1, Effect.fail("down")), () => note("failure"))
-  const a = yield* serve(host, Activity.retry(step("ship", Effect.zipRight(note("begin"), provider)), { times: 3 }))
+  const a = yield* serve(host, Activity.retry(step("ship", Effect.andThen(note("begin"), provider)), { times: 3 }))
   expect([yield* statusAfter(a, 20_000), log.length]).toEqual(["blocked", 2])
   yield* a.run(force)
   expect(yield* outcomeAfter(a, 5_000)).toEqual(["succeeded", ["begin", "failure"]])
 }, { crashes: true })
 
 story("an activity that has died does not rely on a call that it has undone", function*({ host, log, step }) {
-  const charge = Effect.zipRight(atFirst(1, Effect.die("reset")), Effect.sync(() => log.push("charged")))
+  const charge = Effect.andThen(atFirst(1, Effect.die("reset")), Effect.sync(() => log.push("charged")))
   const release = Effect.orDie(
     Effect.flatMap(DurableActor.ref(Wallet, "w"), (ref) => DurableActor.execute(ref, message("note release")))
   )
-  const a = yield* serve(host, step("book", Effect.zipRight(note("reserve"), Effect.onError(charge, () => release))))
+  const a = yield* serve(host, step("book", Effect.andThen(note("reserve"), Effect.onError(charge, () => release))))
   expect([yield* outcomeAfter(a, 20_000), log]).toEqual([["blocked", ["reserve", "release"]], ["book", "book"]])
 }, { crashes: true })
 
@@ -124,7 +124,7 @@ story("a release that throws in one branch does not forget the running step of a
     Job.toLayer(() => {
       const fast = Effect.all([undoable("fast"), bug, step("send", Effect.sleep(5_000))])
       const both = Effect.all([fast, undoable("slow", Effect.sleep(5_000))], { concurrency: 2 })
-      return Effect.zipRight(both, wait("never"))
+      return Effect.andThen(both, wait("never"))
     })
   const a = yield* host("a", layer(Effect.void))
   yield* a.run(start())

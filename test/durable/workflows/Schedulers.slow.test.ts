@@ -1,6 +1,6 @@
 /** What a run does must not depend on when its scheduler lets the fibers of the body run. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Fiber, Layer } from "effect"
+import { Effect, Fiber, Latch, Layer } from "effect"
 import { withFiber } from "synod/actor/internal/fiber"
 import { ActorStore, DurableActors } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -8,7 +8,7 @@ import * as DurableActorTest from "synod/lab/testing/DurableActorTest"
 import { range } from "../actors/stage.js"
 import { body, finish, interrupt, signal, start, stateOf, story, wait } from "./office.js"
 
-const yields = (count) => Effect.forEach(range(count), () => Effect.yieldNow(), { discard: true })
+const yields = (count) => Effect.forEach(range(count), () => Effect.yieldNow, { discard: true })
 
 /** Computes until the present turn of the fiber has had this number of operations. */
 const computeUntil = (count) => withFiber((fiber) => fiber.currentOpCount < count ? computeUntil(count) : Effect.void)
@@ -34,10 +34,10 @@ it.effect("a sleep ends wherever Effect cuts the turn in which it begins, after 
 
 it.effect("a sleep leaves no wait behind, wherever Effect cuts the turn before its interruption", () => {
   const ids = range(100).map((i) => `${2_047 - i}`)
-  const gate = Effect.unsafeMakeLatch()
+  const gate = Latch.makeUnsafe()
   const job = body(function*(id) {
-    const sleeper = yield* Effect.fork(Effect.zipRight(computeUntil(Number(id)), Effect.sleep("2 seconds")))
-    yield* Effect.yieldNow()
+    const sleeper = yield* Effect.forkChild(Effect.andThen(computeUntil(Number(id)), Effect.sleep("2 seconds")))
+    yield* Effect.yieldNow
     yield* Fiber.interrupt(sleeper)
     yield* gate.await
     return id

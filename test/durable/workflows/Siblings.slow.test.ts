@@ -1,6 +1,6 @@
 /** When a branch fails, the activities, children and queue items beside it end and are compensated. The loser of a race is still cut off. */
-import { DurableQueue, Workflow } from "@effect/workflow"
 import { Effect, Schedule, Schema } from "effect"
+import { DurableQueue, Workflow } from "effect/workflow"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
@@ -27,7 +27,7 @@ const slowly = Effect.sleep(2_000)
 const trips = {
   "an activity fails": (hotel, step) => all(hotel, step("flight", declined)),
   "the body fails after an activity": (hotel, step) =>
-    all(hotel, Effect.zipRight(step("flight", Effect.sleep(100)), Effect.fail("no"))),
+    all(hotel, Effect.andThen(step("flight", Effect.sleep(100)), Effect.fail("no"))),
   "the body fails after a sleep": (hotel) => all(hotel, declined),
   "a signal makes it fail": (hotel) => all(hotel, Effect.flatMap(wait("no"), Effect.fail)),
   "a timeout makes it fail": (hotel, step) =>
@@ -35,7 +35,7 @@ const trips = {
   "its retries fail": (hotel, step) => all(hotel, Effect.retry(step("flight", declined), { times: 1 })),
   "two others fail": (hotel, step) => all(hotel, step("flight", declined), step("car", Effect.delay(declined, 100))),
   "it has a timeout itself": (hotel, step) => all(Effect.timeout(hotel, 60_000), step("flight", declined)),
-  "it has a next step": (hotel, step) => all(Effect.zipRight(hotel, step("never")), step("flight", declined)),
+  "it has a next step": (hotel, step) => all(Effect.andThen(hotel, step("never")), step("flight", declined)),
   "the failure is handled first": (hotel, step) =>
     Effect.tapError(all(hotel, step("flight", declined)), () => step("mail")),
   "the branches are nested": (hotel, step) => all(hotel, all(step("car", Effect.sleep(500)), step("flight", declined))),
@@ -49,7 +49,7 @@ for (const [name, trip] of Object.entries(trips)) {
         return yield* trip(undoable("hotel", slowly), step)
       })
       let node = yield* host("a", layer)
-      yield* node.run(Effect.zipRight(start(), Effect.delay(signal("no"), 200)))
+      yield* node.run(Effect.andThen(start(), Effect.delay(signal("no"), 200)))
       if (isKilled) {
         yield* Effect.delay(node.kill, 800)
         node = yield* host("b", layer)
@@ -65,7 +65,7 @@ const losses = {
   "a timeout around branches": (hotel) => Effect.mapError(Effect.timeout(all(hotel, wait("never")), 100), () => "no"),
   "a race that fails": (hotel, step) => Effect.raceFirst(hotel, step("flight", declined)),
   "a race whose winner has handled a failure": (hotel, step) =>
-    Effect.zipRight(Effect.raceAll([hotel, Effect.ignore(step("flight", declined))]), Effect.fail("no"))
+    Effect.andThen(Effect.raceAll([hotel, Effect.ignore(step("flight", declined))]), Effect.fail("no"))
 }
 
 for (const [name, loss] of Object.entries(losses)) {
@@ -151,7 +151,7 @@ for (const [kind, [book, layerOf]] of Object.entries(delegates)) {
   const hotelOf = (step) => Workflow.withCompensation(book, () => Effect.ignore(step("undo hotel")))
   const endings = [
     ...Object.entries(trips).map(([name, trip]) => [name, trip, signal("no"), "failed: no"]),
-    ["the body is interrupted", (hotel) => Effect.zipRight(hotel, wait("never")), interrupt(), "interrupted"]
+    ["the body is interrupted", (hotel) => Effect.andThen(hotel, wait("never")), interrupt(), "interrupted"]
   ]
 
   for (const [name, trip, event, outcome] of endings) {
@@ -160,7 +160,7 @@ for (const [kind, [book, layerOf]] of Object.entries(delegates)) {
         const work = Effect.map(slowly, () => log.push("booked"))
         const layers = [Job.toLayer(() => trip(hotelOf(step), step)), layerOf(log, work, step)]
         let node = yield* host("a", layers, withQueues)
-        yield* node.run(Effect.zipRight(start(), Effect.delay(event, 200)))
+        yield* node.run(Effect.andThen(start(), Effect.delay(event, 200)))
         if (isKilled) {
           yield* Effect.delay(node.kill, 800)
           node = yield* host("b", layers, withQueues)
@@ -182,7 +182,7 @@ for (const [kind, [book, layerOf]] of Object.entries(delegates)) {
   })
 
   story(`a further wait for a cancelled ${kind} is a defect`, function*({ host, step }) {
-    const parent = capturing(Job).toLayer(() => Effect.orElse(all(book, step("flight", declined)), () => book))
+    const parent = capturing(Job).toLayer(() => Effect.catch(all(book, step("flight", declined)), () => book))
     const a = yield* host("a", [parent, Child.toLayer(() => wait("never"))], withQueues)
     expect(yield* a.run(finish())).toMatch(/^died: .* was cancelled when a branch beside it failed/)
   })

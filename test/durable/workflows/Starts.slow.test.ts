@@ -1,6 +1,6 @@
 /** The history knows which activities are under way. That must neither revive one that was cut off, nor block unchanged code. */
-import { DurableDeferred, Workflow } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { DurableDeferred, Workflow } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, puppet, range, together } from "../actors/stage.js"
@@ -35,7 +35,7 @@ story("an activity that was cut off earlier does not begin after an interruption
     "a",
     body(function*() {
       const charge = step("charge", Effect.suspend(() => Effect.sleep(log.length === 1 ? 60_000 : 10)))
-      return yield* timed(charge, 1_000, Effect.zipRight(step("check", Effect.sleep(5_000)), charge))
+      return yield* timed(charge, 1_000, Effect.andThen(step("check", Effect.sleep(5_000)), charge))
     })
   )
   yield* a.run(start())
@@ -46,10 +46,10 @@ story("an activity that was cut off earlier does not begin after an interruption
 story("a patch inside a lost activity is false", function*({ host, log, step }) {
   const layerOf = (pay) =>
     body(function*() {
-      return yield* step("pay", Effect.zipRight(pay, Effect.sleep(10_000)))
+      return yield* step("pay", Effect.andThen(pay, Effect.sleep(10_000)))
     })
   const a = yield* host("a", layerOf(step("old charge")))
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 500))
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 500))
   const b = yield* host(
     "b",
     layerOf(Effect.flatMap(ActorWorkflows.patched("p"), (yes) => step(yes ? "new charge" : "old charge")))
@@ -69,7 +69,7 @@ for (const how of ["patch", "plain"]) {
         )
       }, Careful)
     const a = yield* host("a", layerOf(Effect.void))
-    yield* Effect.zipRight(a.run(start("a", Careful)), Effect.delay(a.stop, 3_000))
+    yield* Effect.andThen(a.run(start("a", Careful)), Effect.delay(a.stop, 3_000))
     const b = yield* host(
       "b",
       layerOf(
@@ -87,7 +87,7 @@ story("a durable race that a callback has won is not replayed", function*({ host
   let calls = 0
   const layer = body(function*() {
     const callback = Effect.clockWith(() =>
-      Effect.async((go) => void listeners.push(() => go(Effect.succeed(`pushed ${++calls}`))))
+      Effect.callback((go) => void listeners.push(() => go(Effect.succeed(`pushed ${++calls}`))))
     )
     yield* together([race("r", [step("poll", Effect.sleep(60_000)), callback]), undoable("hold")], (one) => one)
     return yield* wait("go")
@@ -112,7 +112,7 @@ story("an interruption ends a full history after a loss", function*({ host, log,
   })
   const options = { engine: { maxHistoryBytes: 3_000 } }
   const a = yield* host("a", layer, options)
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 500))
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 500))
   const b = yield* host("b", layer, options)
   yield* Effect.delay(b.run(interrupt()), 20_000)
   expect([yield* look(b, 60_000), log.toSorted()]).toEqual(["interrupted", ["big", "charge", "charge", "undo charge"]])
@@ -128,7 +128,7 @@ for (const [max, kills] of [[30, true], [30, false], [500, true]]) {
       })
       const options = { engine: { maxHistoryEntries: max } }
       let a = yield* host("a", layer, options)
-      yield* Effect.zipRight(a.run(start()), Effect.delay(a.run(interrupt()), 500))
+      yield* Effect.andThen(a.run(start()), Effect.delay(a.run(interrupt()), 500))
       if (kills) {
         yield* a.kill
         a = yield* host("b", layer, options)
@@ -166,7 +166,7 @@ story("an unreadable signal does not hide a lost activity", function*({ host, lo
     })
   const layer = layerOf(Schema.Number)
   const a = yield* host("a", layer)
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.run(signal("n")), 500))
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.run(signal("n")), 500))
   yield* Effect.delay(a.kill, 500)
   const b = yield* host("b", layer)
   const first = yield* look(b, 100_000)
@@ -187,7 +187,7 @@ story("a timeline does not show losers as running", function*({ host, log, step 
       return yield* wait("go")
     })
   )
-  yield* a.run(Effect.zipRight(start(), signal("early")))
+  yield* a.run(Effect.andThen(start(), signal("early")))
   expect([yield* look(a, 60_000), log, yield* lines(a)]).toEqual(["waiting", ["slow"], []])
 })
 
@@ -199,7 +199,7 @@ story("an activity of an ended race that runs again is protected", function*({ h
       return yield* wait("go")
     })
   const a = yield* host("a", layerOf("charge"))
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.run(signal("skip")), 500))
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.run(signal("skip")), 500))
   yield* Effect.delay(a.kill, 500)
   const b = yield* host("b", layerOf("charge card"))
   expect([yield* look(b, 100_000), log]).toEqual([expect.stringMatching(/^blocked/), ["charge", "charge"]])
@@ -209,7 +209,7 @@ story("a hedged activity that has lost blocks no unchanged code", function*({ ho
   const listeners = []
   let isWarm = false
   const lookup = Effect.suspend(() =>
-    isWarm ? Effect.void : Effect.async((go) => void listeners.push(() => go(Effect.void)))
+    isWarm ? Effect.void : Effect.callback((go) => void listeners.push(() => go(Effect.void)))
   )
   const a = yield* host(
     "a",
@@ -238,9 +238,9 @@ for (const how of ["stop", "kill"]) {
     let a = yield* host("h", layer)
     for (const ms of [1, 3, 5, 7]) {
       const id = `${ms}`
-      yield* a.run(Effect.zipRight(start(id), Effect.delay(signal("go", "go", id), 200)))
+      yield* a.run(Effect.andThen(start(id), Effect.delay(signal("go", "go", id), 200)))
       yield* Effect.sleep(ms - 1)
-      yield* a.run(Effect.forkDaemon(interrupt(id)))
+      yield* a.run(Effect.forkDetach(interrupt(id)))
       yield* a[how]
       a = yield* host(`h${ms}`, layer)
       yield* a.run(interrupt(id))
@@ -259,13 +259,13 @@ story("a patch in a finalizer of a success is false after a loss", function*({ h
       yield* Workflow.addFinalizer(() =>
         Effect.flatMap(
           which,
-          (yes) => Effect.zipRight(Effect.orDie(call(Notes, "n", yes ? "tap new" : "tap old")), Effect.sleep(10_000))
+          (yes) => Effect.andThen(Effect.orDie(call(Notes, "n", yes ? "tap new" : "tap old")), Effect.sleep(10_000))
         )
       )
       return "done"
     })
   const a = yield* host("a", layerOf(Effect.succeed(false)), { actors: [Notes] })
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 500))
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 500))
   const b = yield* host("b", layerOf(ActorWorkflows.patched("p")), { actors: [Notes] })
   expect([yield* look(b, 60_000), log]).toEqual(["succeeded", ["old"]])
 })
@@ -302,7 +302,7 @@ story("a release that renames a running second try is blocked", function*({ host
       return yield* timed(step("charge", Effect.sleep(50_000)), 1_000, step(name, Effect.sleep(50_000)))
     })
   const a = yield* host("a", layerOf("charge"))
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 3_000))
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 3_000))
   const b = yield* host("b", layerOf("charge card"))
   expect([yield* look(b, 120_000), log]).toEqual([expect.stringMatching(/^blocked/), ["charge", "charge"]])
 })
@@ -326,10 +326,10 @@ for (const workflow of [Raw, Careful]) {
       const { host, log, step } = office
       const layerOf = (pay, end) =>
         body(function*() {
-          return yield* step("pay", Effect.zipRight(pay, end))
+          return yield* step("pay", Effect.andThen(pay, end))
         }, workflow)
       const a = yield* host("a", layerOf(step("old charge"), Effect.die("bug")))
-      yield* Effect.zipRight(a.run(start("a", workflow)), Effect.delay(a.stop, 3_000))
+      yield* Effect.andThen(a.run(start("a", workflow)), Effect.delay(a.stop, 3_000))
       const charge = Effect.flatMap(ActorWorkflows.patched("p"), (yes) => step(yes ? "new charge" : "old charge"))
       const b = yield* host("b", layerOf(charge, Effect.void))
       yield* b.run(resume("a", workflow))
@@ -348,7 +348,7 @@ story("a force closes the starts that it leaves aside", function*({ host, log, s
       return yield* step("ask", wait("go"))
     })
   const a = yield* host("a", layerOf("charge"))
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 500))
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 500))
   const b = yield* host("b", layerOf("card"))
   expect(yield* look(b, 60_000)).toMatch(/^blocked/)
   yield* b.run(Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true })))
@@ -380,10 +380,10 @@ for (const place of ["a compensation", "the body"]) {
       // a promise delays this branch
       const slow = Effect.suspend(() => isReplay ? Effect.never : release)
       const both = Effect.raceFirst(slow, step("check", Effect.delay(Effect.fail("no"), 500)))
-      return yield* place === "the body" ? Effect.orElse(both, () => release) : Effect.as(both, "")
+      return yield* place === "the body" ? Effect.catch(both, () => release) : Effect.as(both, "")
     })
     const a = yield* host("a", layer)
-    yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 1_000))
+    yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 1_000))
     isReplay = true
     expect(yield* look(yield* host("b", layer), 60_000)).toBe(place === "the body" ? "succeeded" : "failed no")
     expect(log.filter((one) => one === "release")).toHaveLength(3)

@@ -1,6 +1,6 @@
 /** What the code of a body sees when its execution is suspended, interrupted or continued at another host. */
-import { Workflow, WorkflowEngine } from "@effect/workflow"
 import { Cause, Effect } from "effect"
+import { Workflow, WorkflowEngine } from "effect/workflow"
 import { expect } from "vitest"
 import { range, together } from "../actors/stage.js"
 import { body, declare, finish, interrupt, Job, poll, resume, signal, start, stateOf, story, wait } from "./office.js"
@@ -15,12 +15,12 @@ story("a suspension closes the scope of the body, and no handler of failures see
       yield* Effect.addFinalizer(() => note("scope"))
       yield* Workflow.addFinalizer(() => note("workflow"))
       yield* Workflow.withCompensation(Effect.void, () => note("compensation"))
-      return yield* wait("go").pipe(Effect.catchAllCause(() => note("caught")), Effect.ensuring(note("ensuring")))
+      return yield* wait("go").pipe(Effect.catchCause(() => note("caught")), Effect.ensuring(note("ensuring")))
     })
   )
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(3_000)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(3_000)))
   expect(log.splice(0)).toEqual(["ensuring", "scope"])
-  expect(yield* a.run(Effect.zipRight(signal("go"), finish()))).toBe("go")
+  expect(yield* a.run(Effect.andThen(signal("go"), finish()))).toBe("go")
   expect(log).toEqual(["ensuring", "scope", "workflow"])
 })
 
@@ -35,7 +35,7 @@ story("a finalizer of the body can tell a suspension from the end", function*({ 
       return yield* wait("go")
     }, Child)
   ])
-  yield* a.run(Effect.zipRight(start(), Effect.delay(signal("go", "go", "a", Child), 3_000)))
+  yield* a.run(Effect.andThen(start(), Effect.delay(signal("go", "go", "a", Child), 3_000)))
   expect(yield* a.run(finish())).toBe("go")
   expect(log).toEqual([true, false])
 })
@@ -52,9 +52,9 @@ for (const place of ["an activity", "the body"]) {
       return yield* place === "the body" ? Effect.die("no disk") : step("write", Effect.die("no disk"))
     }, Job.annotate(Workflow.SuspendOnFailure, true))
     const a = yield* host("a", layer)
-    yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 3_000))
+    yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 3_000))
     const b = yield* host("b", layer)
-    yield* b.run(Effect.zipRight(signal("go"), Effect.sleep(1_000)))
+    yield* b.run(Effect.andThen(signal("go"), Effect.sleep(1_000)))
     expect(Cause.squash((yield* b.run(poll())).cause)).toBe("no disk")
     expect(seen).toEqual([[true, "no disk"]])
   }, { crashes: true })
@@ -67,9 +67,9 @@ story("a signal that arrives while a slow finalizer ends a suspended run is not 
       return yield* Effect.ensuring(wait("go"), Effect.suspend(() => (log.push("leaves"), Effect.sleep(5_000))))
     })
   )
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(3_000)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(3_000)))
   expect(log).toEqual(["leaves"])
-  expect(yield* a.run(Effect.zipRight(signal("go"), Effect.timeout(finish(), 10_000)))).toBe("go")
+  expect(yield* a.run(Effect.andThen(signal("go"), Effect.timeout(finish(), 10_000)))).toBe("go")
 })
 
 story("`Workflow.suspend` rests until a resume", function*({ host, log, step }) {
@@ -82,10 +82,10 @@ story("`Workflow.suspend` rests until a resume", function*({ host, log, step }) 
       return yield* step("after")
     })
   )
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(3_000)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(3_000)))
   isOpen = true
   expect(yield* a.run(Effect.delay(poll(), 3_000))).toMatchObject({ _tag: "Suspended" })
-  expect(yield* a.run(Effect.zipRight(resume(), finish()))).toBe("after")
+  expect(yield* a.run(Effect.andThen(resume(), finish()))).toBe("after")
   expect(log).toEqual(["before", "after"])
 })
 
@@ -97,7 +97,7 @@ story("an interruption outlasts all hosts, and the workflow's finalizer sees it"
     return yield* wait("go")
   })
   const a = yield* host("a", layer)
-  yield* a.run(Effect.zipRight(start(), Effect.delay(interrupt(), 3_000)))
+  yield* a.run(Effect.andThen(start(), Effect.delay(interrupt(), 3_000)))
   yield* a.kill
   expect(yield* (yield* host("b", layer)).run(finish())).toBe("interrupted")
   expect(log).toEqual(["hold", "undo hold", "interrupted: true"])
@@ -112,9 +112,9 @@ story("an activity in a finalizer of the body runs at an interruption, and at no
       return yield* Effect.ensuring(wait("go"), Effect.ignore(tidy))
     })
   )
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(3_000)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(3_000)))
   expect(log).toEqual([])
-  expect(yield* a.run(Effect.zipRight(interrupt(), finish()))).toBe("interrupted")
+  expect(yield* a.run(Effect.andThen(interrupt(), finish()))).toBe("interrupted")
   expect(log).toEqual(["tidy", "tidied"])
 })
 
@@ -124,8 +124,8 @@ story("a failure at the next host runs the compensations of the first, once", fu
     return yield* Effect.fail(yield* wait("go"))
   })
   const a = yield* host("a", layer)
-  yield* Effect.zipRight(a.run(start()), Effect.delay(a.kill, 3_000))
-  expect(yield* (yield* host("b", layer)).run(Effect.zipRight(signal("go"), finish()))).toBe("failed: go")
+  yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 3_000))
+  expect(yield* (yield* host("b", layer)).run(Effect.andThen(signal("go"), finish()))).toBe("failed: go")
   expect(log).toEqual(["hold", "undo hold"])
 })
 
@@ -140,7 +140,7 @@ story("a child that is not awaited outlives a success of its parent, but no inte
     }, Child)
   ])
   yield* a.run(Effect.all([finish("ends"), start("waits"), Effect.delay(interrupt("waits"), 3_000), finish("waits")]))
-  const play = (id) => Effect.zipRight(Effect.delay(signal("go", "go", id, Child), 1_000), finish(id, Child))
+  const play = (id) => Effect.andThen(Effect.delay(signal("go", "go", id, Child), 1_000), finish(id, Child))
   expect(yield* a.run(together(["ends", "waits"], play))).toEqual(["go", "interrupted"])
 })
 
@@ -154,7 +154,7 @@ story("parallel children of an activity all start, and each runs once", function
       return yield* wait("go")
     }, Child)
   ])
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(4_000)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(4_000)))
   // another branch of the activity might be working, so its run stays in memory
   const { job, run, status } = yield* a.run(stateOf())
   expect([status, job]).toEqual(["waiting", run])

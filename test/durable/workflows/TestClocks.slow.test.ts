@@ -1,7 +1,8 @@
 /** A wait of 30 days takes no real time in a test. */
 import { expect, it } from "@effect/vitest"
-import { Activity } from "@effect/workflow"
-import { Clock, Effect, Fiber, Layer, Schema, TestClock } from "effect"
+import { Clock, Effect, Fiber, Layer, Schema } from "effect"
+import { TestClock } from "effect/testing"
+import { Activity } from "effect/workflow"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import * as DurableActorTest from "synod/lab/testing/DurableActorTest"
@@ -27,7 +28,7 @@ const node = Layer.provide(DurableActors.layer([ActorWorkflows.engine()]), Actor
 
 it.effect("advance passes the waits of a workflow at their times, while a caller waits", () =>
   Effect.gen(function*() {
-    const caller = yield* Effect.fork(Job.execute({ id: "a" }))
+    const caller = yield* Effect.forkChild(Job.execute({ id: "a" }))
     yield* DurableActorTest.advance(30 * day + 1_999)
     expect((yield* poll())._tag).toBe("Suspended")
     yield* DurableActorTest.advance(1)
@@ -45,7 +46,7 @@ it.effect("a signal ends a wait while the TestClock stands still", () =>
 
 it.effect("a plain adjust passes a sleep that has begun, while a caller waits", () =>
   Effect.gen(function*() {
-    const caller = yield* Effect.fork(Job.execute({ id: "a" }))
+    const caller = yield* Effect.forkChild(Job.execute({ id: "a" }))
     yield* DurableActorTest.advance(2_000)
     yield* TestClock.adjust("31 days")
     expect(yield* Fiber.join(caller)).toMatch("over")

@@ -1,7 +1,7 @@
 /** A test ends, and shows its assertion, whatever its workflows are doing. */
 import { describe, expect, it } from "@effect/vitest"
-import { Activity, Workflow } from "@effect/workflow"
 import { Cause, Effect, Layer, Schedule, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { ClusterNode } from "synod/cluster"
 import { ActorNode, DurableActor, DurableActors } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -10,7 +10,7 @@ import { body, declare, finish, Job, sleep, start, wait } from "./office.js"
 
 const activity = (execute) => Activity.make({ name: "work", error: Schema.String, execute })
 const retries = Effect.retry(Effect.fail("down"), Schedule.spaced("1 minute"))
-const undoing = (undo) => Effect.zipRight(Workflow.withCompensation(Effect.void, () => undo), Effect.fail("no"))
+const undoing = (undo) => Effect.andThen(Workflow.withCompensation(Effect.void, () => undo), Effect.fail("no"))
 
 const cases = [
   ["an activity hangs", activity(Effect.never)],
@@ -33,7 +33,7 @@ describe.each(cases)("%s", (_, work, workflow = Job) => {
   const test = (advance) =>
     Effect.gen(function*() {
       yield* start()
-      yield* Effect.fork(finish())
+      yield* Effect.forkChild(finish())
       yield* advance("10 minutes")
       expect("this").toBe("that")
     })

@@ -1,6 +1,6 @@
 /** A replay finds the Clock of its body as the first run did. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Clock, Duration, Effect, Schedule } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { range, together } from "../actors/stage.js"
@@ -28,7 +28,7 @@ story("an activity that has timed out does not run again after a suspension", fu
     "a",
     body(function*() {
       const slowAtFirst = Effect.suspend(() => Effect.sleep(log.length === 1 ? 2_000 : 10))
-      return yield* Effect.orElse(Effect.timeout(step("charge", slowAtFirst), 500), () => wait("manual"))
+      return yield* Effect.catch(Effect.timeout(step("charge", slowAtFirst), 500), () => wait("manual"))
     })
   )
   yield* a.run(start())
@@ -65,7 +65,7 @@ story("a retry that has run out of time does not go on in a replay", function*({
       )
       const startedAt = yield* Clock.currentTimeMillis
       const isEarly = Effect.map(Clock.currentTimeMillis, (now) => now - startedAt < 5_000)
-      return yield* Effect.orElse(Activity.retry(charge, { while: () => isEarly }), () => wait("manual"))
+      return yield* Effect.catch(Activity.retry(charge, { while: () => isEarly }), () => wait("manual"))
     })
   )
   yield* a.run(start())
@@ -79,7 +79,7 @@ story("a Schedule takes the same steps in a replay, and does not sleep again", f
     body(function*() {
       let count = 0
       const tries = Effect.suspend(() => step(`try ${count++}`, Effect.delay(Effect.fail("down"), 1_000)))
-      yield* Effect.ignore(Effect.retry(tries, Schedule.spaced(2_000).pipe(Schedule.upTo(5_000))))
+      yield* Effect.ignore(Effect.retry(tries, Schedule.spaced(2_000).pipe(Schedule.upTo({ duration: 5_000 }))))
       return yield* wait("go")
     })
   )
@@ -91,7 +91,7 @@ story("a Schedule takes the same steps in a replay, and does not sleep again", f
 
 story("a long timeout of a wait takes no memory, and outlasts its host", function*({ host }) {
   const layer = body(function*() {
-    return yield* Effect.orElse(Effect.timeout(wait("never"), 70_000), () => Effect.succeed("late"))
+    return yield* Effect.catch(Effect.timeout(wait("never"), 70_000), () => Effect.succeed("late"))
   })
   const a = yield* host("a", layer)
   yield* a.run(start())
@@ -137,7 +137,7 @@ for (const change of ["none", "a pause is removed", "a timeout is added"]) {
       body(function*() {
         const pause = isNew && change === "a pause is removed" ? Effect.void : Effect.sleep(100)
         if (change === "a timeout is added") {
-          const paid = Effect.zipRight(pause, wait("paid"))
+          const paid = Effect.andThen(pause, wait("paid"))
           return yield* isNew ? timed(paid, "1 day", step("cancel")) : paid
         }
         yield* pause
@@ -158,8 +158,8 @@ for (const first of ["nothing", "patch", "child"]) {
       child,
       body(function*() {
         const before = { nothing: Effect.void, patch: ActorWorkflows.patched("p"), child: start("c", Child) }[first]
-        const payment = Effect.zipRight(before, timed(wait("paid"), "1 day", step("cancel")))
-        const reminder = Effect.zipRight(
+        const payment = Effect.andThen(before, timed(wait("paid"), "1 day", step("cancel")))
+        const reminder = Effect.andThen(
           first === "child" ? start("d", Child) : Effect.void,
           Effect.delay(step("remind"), 500)
         )
@@ -234,7 +234,7 @@ story(
       "a",
       body(function*() {
         yield* undoable("hold")
-        const late = Effect.zipRight(step("escalate"), wait("manual"))
+        const late = Effect.andThen(step("escalate"), wait("manual"))
         yield* Workflow.withCompensation(
           step("ship"),
           () => Effect.ignore(Effect.interruptible(timed(wait("ack"), 500, late)))
@@ -283,6 +283,6 @@ story("a sleep with jitter does not sleep again in a replay", function*({ host, 
       return yield* wait("go")
     })
   )
-  yield* a.run(Effect.zipRight(start(), Effect.delay(signal("go"), 7_000)))
+  yield* a.run(Effect.andThen(start(), Effect.delay(signal("go"), 7_000)))
   expect([yield* statusAfter(a, 1_500), runs, log]).toEqual(["succeeded", 2, ["one"]])
 })

@@ -1,13 +1,13 @@
 /** An open execution says why it gets no further, and its queue items follow its fate. */
-import { DurableQueue, Workflow } from "@effect/workflow"
 import { Effect, Schedule, Schema } from "effect"
-import * as Metric from "effect/Metric"
+import { DurableQueue, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import { reasonOf } from "synod/cluster/contract/actors/executionTexts"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { makeScrape } from "synod/durable/actors/internal/admin/scrape"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
+import * as OldMetric from "../../old/Metric.js"
 import { operatorAt } from "../actors/operations/operator.js"
 import { body, capturing, declare, finish, interrupt, Job, signal, start, story, timed, wait } from "./office.js"
 
@@ -24,7 +24,7 @@ function* paying(id) {
 }
 const worker = (work) => DurableQueue.worker(Pay, ({ id }) => Effect.suspend(() => work(id)))
 const queues = { actors: [ActorQueues.store()], lostAfter: 60_000 }
-const begin = (node, id, millis) => node.run(Effect.zipRight(start(id), Effect.sleep(millis)))
+const begin = (node, id, millis) => node.run(Effect.andThen(start(id), Effect.sleep(millis)))
 const reason = (node, id = "a") =>
   Effect.map(node.run(ActorWorkflows.describe("Job", id)), (one) => reasonOf(one, String))
 function readCoupon() {
@@ -74,7 +74,7 @@ story("a worker that hangs is reported, and its withdrawn item goes to no other"
   expect(yield* reason(a)).toMatch(/with its worker/)
   expect((yield* a.run(ActorWorkflows.list({ trouble: "retries" }))).items).toEqual([])
   expect((yield* a.run(ActorWorkflows.list({ status: "waiting" }))).items).toHaveLength(1)
-  yield* Effect.zipRight(a.run(interrupt()), Effect.delay(a.stop, 1_000))
+  yield* Effect.andThen(a.run(interrupt()), Effect.delay(a.stop, 1_000))
   const b = yield* host("b", [body(paying), worker(Effect.succeed)], queues)
   expect(yield* b.run(finish())).toBe("interrupted")
   expect(logged(/has withdrawn the item/)).toHaveLength(1)
@@ -124,9 +124,10 @@ story("a gauge has the age of the oldest wait for a signal", function*({ host })
 
 story("a workflow has its counters before its first execution", function*({ host }) {
   yield* host("a", body(paying, declare("Unused")), queues)
-  expect((yield* Metric.snapshot).some(({ metricKey }) => metricKey.tags.some(({ value }) => value === "Unused"))).toBe(
-    true
-  )
+  expect((yield* OldMetric.snapshot).some(({ metricKey }) => metricKey.tags.some(({ value }) => value === "Unused")))
+    .toBe(
+      true
+    )
 })
 
 story("the log names the key of an execution that a defect holds", function*({ host, logged, step }) {

@@ -1,6 +1,6 @@
 /** Each use of a name runs, with keys of its own. A retry keeps the keys of the use that has failed. */
-import { Activity, DurableDeferred, Workflow } from "@effect/workflow"
 import { Effect, Schedule } from "effect"
+import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, puppet, together } from "../actors/stage.js"
@@ -26,21 +26,21 @@ const rest = sleep("rest", "2 minutes")
 
 const places = {
   "a loop": (pay) => Effect.forEach(people, pay),
-  "a loop with sleeps": (pay) => Effect.forEach(people, (one) => Effect.zipLeft(pay(one), rest)),
+  "a loop with sleeps": (pay) => Effect.forEach(people, (one) => Effect.tap(pay(one), rest)),
   "concurrent branches": (pay) => Effect.forEach(people, pay, { concurrency: 2 }),
   "timeouts": (pay) =>
-    Effect.forEach(people, (one) => Effect.zipRight(Activity.idempotencyKey(one), Effect.timeout(pay(one), 5_000))),
-  "races": (pay) => Effect.forEach(people, (one) => Effect.zipLeft(race("r", [pay(one), wait("never")]), rest)),
-  "other activities": (pay, step) => Effect.forEach(people, (one) => Effect.zipLeft(step(one, pay(one)), rest)),
+    Effect.forEach(people, (one) => Effect.andThen(Activity.idempotencyKey(one), Effect.timeout(pay(one), 5_000))),
+  "races": (pay) => Effect.forEach(people, (one) => Effect.tap(race("r", [pay(one), wait("never")]), rest)),
+  "other activities": (pay, step) => Effect.forEach(people, (one) => Effect.tap(step(one, pay(one)), rest)),
   "one other activity": (pay, step) =>
     Effect.map(
-      step("all", Effect.map(Effect.forEach(people, (one) => Effect.zipLeft(pay(one), rest)), String)),
+      step("all", Effect.map(Effect.forEach(people, (one) => Effect.tap(pay(one), rest)), String)),
       (all) => all.split(",")
     ),
   "Effect.repeat": (pay) => {
     const receipts = []
     const next = Effect.suspend(() => Effect.map(pay(people[receipts.length]), (one) => receipts.push(one)))
-    return Effect.as(Effect.repeat(Effect.zipRight(next, rest), Schedule.recurs(2)), receipts)
+    return Effect.as(Effect.repeat(Effect.andThen(next, rest), Schedule.recurs(2)), receipts)
   }
 }
 
@@ -50,7 +50,7 @@ for (const [name, place] of Object.entries(places)) {
     const a = yield* host(
       "a",
       body(function*() {
-        return String(yield* Effect.zipLeft(place(pay, step), rest))
+        return String(yield* Effect.tap(place(pay, step), rest))
       })
     )
     expect([yield* a.run(finish()), paid(), log.filter((one) => one === "pay").length])
@@ -75,7 +75,7 @@ for (const [name, retry] of Object.entries(retries)) {
         "a",
         body(function*() {
           const each = (one) => retry(pay(one), step)
-          return String(yield* Effect.zipLeft(Effect.forEach(people, each, { concurrency }), rest))
+          return String(yield* Effect.tap(Effect.forEach(people, each, { concurrency }), rest))
         })
       )
       expect([yield* a.run(finish()), paid(), log.filter((one) => one === "pay").length])
@@ -91,7 +91,7 @@ story("a retry keeps the keys although a round between has not reached the activ
   const a = yield* host(
     "a",
     body(function*() {
-      return yield* patiently(Effect.zipRight(check, pay("ann")))
+      return yield* patiently(Effect.andThen(check, pay("ann")))
     })
   )
   expect([yield* a.run(finish()), paid()]).toEqual(["ann", ["ann"]])
@@ -104,7 +104,7 @@ story("Activity.retry does not take the use of an earlier round for its own", fu
   const a = yield* host(
     "a",
     body(function*() {
-      yield* Effect.repeat(Activity.retry(Effect.zipRight(check, pay("ann")), { times: 1 }), Schedule.recurs(1))
+      yield* Effect.repeat(Activity.retry(Effect.andThen(check, pay("ann")), { times: 1 }), Schedule.recurs(1))
       return "done"
     })
   )
@@ -114,7 +114,7 @@ story("Activity.retry does not take the use of an earlier round for its own", fu
 const doubts = {
   "a loop that ignores a failure": (pay) => Effect.forEach(people, (one) => Effect.ignore(pay(one))),
   "a repeat that gets a failure as a value": (pay) =>
-    Effect.zipRight(pay("ann"), Effect.repeat(Effect.exit(pay("bob")), { times: 1 })),
+    Effect.andThen(pay("ann"), Effect.repeat(Effect.exit(pay("bob")), { times: 1 })),
   "a retry around a loop": (pay) => Effect.retry(Effect.forEach(people, pay), { times: 1 })
 }
 
@@ -127,7 +127,7 @@ for (const [name, doubt] of Object.entries(doubts)) {
         return String(yield* doubt(pay))
       })
     )
-    const state = yield* a.run(Effect.zipRight(start(), Effect.delay(stateOf(), 5_000)))
+    const state = yield* a.run(Effect.andThen(start(), Effect.delay(stateOf(), 5_000)))
     expect([state, paid()])
       .toMatchObject([{ status: "blocked", detail: expect.stringMatching(/needs idempotency keys/) }, ["ann", "bob"]])
   }, { crashes: true })
@@ -135,11 +135,11 @@ for (const [name, doubt] of Object.entries(doubts)) {
 
 story("branches whose order depends on a promise block their execution", function*({ host, log, step }) {
   const answers = []
-  const outside = Effect.async((resume) => void answers.push(() => resume(Effect.void)))
+  const outside = Effect.callback((resume) => void answers.push(() => resume(Effect.void)))
   const a = yield* host(
     "a",
     body(function*() {
-      return String(yield* together([1, 2], () => Effect.zipRight(outside, step("pay", Effect.sleep(1_000)))))
+      return String(yield* together([1, 2], () => Effect.andThen(outside, step("pay", Effect.sleep(1_000)))))
     })
   )
   yield* a.run(start())
@@ -171,7 +171,7 @@ story("each use of a sleep sleeps, and a later use makes the same tokens", funct
 story("equal calls of a loop and of its compensations each take effect once", function*({ host, step }) {
   const Wallet = puppet("Wallet")
   const note = (text) =>
-    step(text, Effect.zipRight(Effect.orDie(call(Wallet, "w", `note ${text}`)), Effect.sleep(1_000)))
+    step(text, Effect.andThen(Effect.orDie(call(Wallet, "w", `note ${text}`)), Effect.sleep(1_000)))
   const layer = body(function*() {
     for (const _ of [1, 2]) yield* Workflow.withCompensation(note("debit"), () => Effect.orDie(note("refund")))
     return yield* Effect.fail("no")
@@ -198,7 +198,7 @@ story("a restart gives new keys to the steps that were undone, and to no others"
   yield* a.run(finish())
   const undone = ["charge"]
   const { revision } = yield* a.run(ActorWorkflows.previewRestart(Job, "a", { undone }))
-  yield* a.run(Effect.zipRight(ActorWorkflows.restart(Job, "a", { revision, undone }), finish()))
+  yield* a.run(Effect.andThen(ActorWorkflows.restart(Job, "a", { revision, undone }), finish()))
   expect([keys.charge, keys.mail].map((all) => [all.length, new Set(all).size])).toEqual([[2, 2], [2, 1]])
 })
 
@@ -210,6 +210,6 @@ story("the key of a child with another payload is refused", function*({ host }) 
     }),
     Child.toLayer(({ id }) => Effect.succeed(id))
   ])
-  const { trouble } = yield* a.run(Effect.zipRight(start(), Effect.delay(stateOf(), 2_000)))
+  const { trouble } = yield* a.run(Effect.andThen(start(), Effect.delay(stateOf(), 2_000)))
   expect(trouble?.text).toMatch(/used again with another payload/)
 }, { crashes: true })

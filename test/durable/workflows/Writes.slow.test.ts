@@ -1,6 +1,6 @@
 /** The body gets the success of a sequential activity before it is durable. Nothing else may learn of it until then. */
-import { Workflow } from "@effect/workflow"
 import { Effect } from "effect"
+import { Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { Client } from "synod/durable/workflows/internal/client"
@@ -28,7 +28,7 @@ const gated = () => {
         if (has(batches, "leak")) gate.leaks++
         if (!has(batches, secret)) return store.commit(batches)
         gate.held++
-        return Effect.zipRight(open, store.commit(batches))
+        return Effect.andThen(open, store.commit(batches))
       })
   })
   return { wrap, reset: () => Object.assign(gate, { isShut: true, held: 0, leaks: 0 }) }
@@ -42,18 +42,17 @@ const clientOf = (host) =>
 const entriesOf = (client) => Effect.map(client.ask(new Read({ from: 0 })), ({ entries }) => entries)
 
 const sequels = {
-  "activity": ({ one, step }) => Effect.zipRight(one, step("two")),
-  "signal to another execution": ({ one }) => Effect.zipRight(one, signal("go", "leak", "b")),
-  "child": ({ one }) => Effect.zipRight(one, start("leak", Child)),
-  "finalizer of the body": ({ note, one }) => Effect.zipRight(Effect.addFinalizer(() => note), one),
-  "finalizer of an inner Scope": ({ note, one }) =>
-    Effect.scoped(Effect.zipRight(Effect.addFinalizer(() => note), one)),
-  "finalizer of a later Scope": ({ note, one }) => Effect.zipRight(one, Effect.scoped(Effect.addFinalizer(() => note))),
-  "later finalizer of the body": ({ note, one }) => Effect.zipRight(one, Effect.addFinalizer(() => note)),
-  "finalizer of the workflow": ({ note, one }) => Effect.zipRight(Workflow.addFinalizer(() => note), one),
+  "activity": ({ one, step }) => Effect.andThen(one, step("two")),
+  "signal to another execution": ({ one }) => Effect.andThen(one, signal("go", "leak", "b")),
+  "child": ({ one }) => Effect.andThen(one, start("leak", Child)),
+  "finalizer of the body": ({ note, one }) => Effect.andThen(Effect.addFinalizer(() => note), one),
+  "finalizer of an inner Scope": ({ note, one }) => Effect.scoped(Effect.andThen(Effect.addFinalizer(() => note), one)),
+  "finalizer of a later Scope": ({ note, one }) => Effect.andThen(one, Effect.scoped(Effect.addFinalizer(() => note))),
+  "later finalizer of the body": ({ note, one }) => Effect.andThen(one, Effect.addFinalizer(() => note)),
+  "finalizer of the workflow": ({ note, one }) => Effect.andThen(Workflow.addFinalizer(() => note), one),
   "finalizer of a forked fiber": ({ note, one }) =>
-    Effect.all([Effect.fork(Effect.onInterrupt(Effect.never, () => note)), Effect.sleep(1), one]),
-  "compensation": ({ note, one }) => Effect.zipRight(Workflow.withCompensation(one, () => note), Effect.fail("no"))
+    Effect.all([Effect.forkChild(Effect.onInterrupt(Effect.never, () => note)), Effect.sleep(1), one]),
+  "compensation": ({ note, one }) => Effect.andThen(Workflow.withCompensation(one, () => note), Effect.fail("no"))
 }
 
 for (const [name, sequel] of Object.entries(sequels)) {
@@ -79,7 +78,7 @@ for (const [name, sequel] of Object.entries(sequels)) {
   story("no caller gets the result of a workflow before it is durable", function*({ host, log, step }) {
     const gate = reset()
     const a = yield* host("a", Job.toLayer(() => step("one", Effect.delay(Effect.succeed(secret), 100))))
-    for (const _ of range(2)) yield* Effect.fork(Effect.map(a.run(finish()), (result) => log.push(result)))
+    for (const _ of range(2)) yield* Effect.forkChild(Effect.map(a.run(finish()), (result) => log.push(result)))
     yield* Effect.sleep(900)
     expect({ log, held: gate.held }).toEqual({ log: ["one"], held: 1 })
     gate.isShut = false
@@ -136,21 +135,21 @@ story("a workflow that acquires a resource after an activity releases it, whenev
   yield* a.run(finish("first"))
 
   const terminateAfter = (id, millis) =>
-    Effect.zipRight(start(id), Effect.delay(ActorWorkflows.terminate(Job, id), millis))
+    Effect.andThen(start(id), Effect.delay(ActorWorkflows.terminate(Job, id), millis))
   yield* a.run(together(range(30), (n) => terminateAfter(`x${n}`, 90 + n)))
   yield* Effect.sleep(1_000)
   expect(open).toBe(0)
 })
 
 story("a result is stored although the body asks for nothing more", function*({ host, step }) {
-  const a = yield* host("a", Job.toLayer(() => Effect.zipRight(step("one"), Effect.never)))
+  const a = yield* host("a", Job.toLayer(() => Effect.andThen(step("one"), Effect.never)))
   yield* a.run(start())
   yield* Effect.sleep(100)
   expect((yield* entriesOf(yield* clientOf(a))).map(({ kind }) => kind)).toEqual(["payload", "begin", "activity"])
 })
 
 story("an interruption during an activity leaves no start of the next one", function*({ host, log, step, undoable }) {
-  const a = yield* host("a", Job.toLayer(() => Effect.zipRight(undoable("one", Effect.sleep(500)), step("two"))))
+  const a = yield* host("a", Job.toLayer(() => Effect.andThen(undoable("one", Effect.sleep(500)), step("two"))))
   yield* a.run(start())
   yield* Effect.delay(a.run(interrupt()), 100)
   expect(yield* a.run(finish())).toBe("interrupted")
@@ -189,7 +188,7 @@ for (const isReplayed of [false, true]) {
 
 story("a result counts against maxHistoryBytes before it is stored", function*({ host, log, step }) {
   const large = step("one", Effect.succeed("x".repeat(20_000)))
-  const a = yield* host("a", Job.toLayer(() => Effect.zipRight(large, step("two"))), {
+  const a = yield* host("a", Job.toLayer(() => Effect.andThen(large, step("two"))), {
     engine: { maxHistoryBytes: 16_384 }
   })
   yield* a.run(start())
@@ -211,7 +210,7 @@ story("a host that stops amid a series of activities repeats none", function*({ 
 
 story("each run fences the one before it", function*({ host, step }) {
   const a = yield* host("a", Job.toLayer(() => step("one", Effect.sleep(5_000))))
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(100)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(100)))
   const [{ job, length, run }, client] = [yield* a.run(stateOf()), yield* clientOf(a)]
   const next = yield* client.ask(new Begin({ job, incarnation: "" }))
   const write = (by) => client.ask(new Write({ run: by, number: 9, from: length, entries: [], attempting: "" }))
@@ -220,7 +219,7 @@ story("each run fences the one before it", function*({ host, step }) {
 
 story("a run cannot leave before it has seen all entries", function*({ host, step }) {
   const a = yield* host("a", Job.toLayer(() => step("one", Effect.sleep(5_000))))
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(100)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(100)))
   const [{ job, length, run }, client] = [yield* a.run(stateOf()), yield* clientOf(a)]
   const fields = { run, status: "waiting", waits: ["deferred go"], failure: "", leaves: true, isActive: false } as const
   yield* client.ask(new Signal({ name: "go", exit: voidExit }))
@@ -229,14 +228,14 @@ story("a run cannot leave before it has seen all entries", function*({ host, ste
 })
 
 story("a late write of an earlier execution with the same id is refused", function*({ host, step }) {
-  const layer = Job.toLayer(() => Effect.zipRight(step("one", Effect.sleep(500)), step("two")))
+  const layer = Job.toLayer(() => Effect.andThen(step("one", Effect.sleep(500)), step("two")))
   const a = yield* host("a", layer, { engine: { retention: 1_000 } })
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(100)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(100)))
   const { run } = yield* a.run(stateOf())
   yield* Effect.sleep(5_000)
   expect(yield* a.run(stateOf())).toBeUndefined()
 
-  yield* a.run(Effect.zipRight(start(), Effect.sleep(100)))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(100)))
   const late = new Write({ run, number: 5, from: 7, entries: [], attempting: "" })
   expect(yield* (yield* clientOf(a)).ask(late)).toBeNull()
   expect(yield* a.run(finish())).toBe("two")

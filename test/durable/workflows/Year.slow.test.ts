@@ -1,8 +1,8 @@
 /** A shop takes orders for a year, with each feature of durable actors and workflows. Its store must stop growing. */
-import * as RateLimiter from "@effect/experimental/RateLimiter"
 import { expect, it } from "@effect/vitest"
-import { Activity, DurableQueue, Workflow } from "@effect/workflow"
-import { Effect, Layer, Logger, LogLevel, Schema } from "effect"
+import { Effect, Layer, References, Schema } from "effect"
+import * as RateLimiter from "effect/persistence/RateLimiter"
+import { Activity, DurableQueue, Workflow } from "effect/workflow"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorRateLimits from "synod/durable/ActorRateLimits"
@@ -32,7 +32,7 @@ const Order = puppet("Order", {
     return "placed"
   },
   charge: ({ attempt }) =>
-    Effect.zipRight(call(Wallet, "bank", "pay"), attempt < 2 ? Effect.fail("down") : Effect.succeed("charged")),
+    Effect.andThen(call(Wallet, "bank", "pay"), attempt < 2 ? Effect.fail("down") : Effect.succeed("charged")),
   refuse: () => Effect.fail("no"),
   close: (self) => self.delete()
 }, {
@@ -96,7 +96,7 @@ const printer = DurableQueue.worker(
 
 const engine = ActorWorkflows.engine({ concurrency: { Job: 2 }, earlySignalLifetime: "1 day" })
 const shop = Layer.provideMerge(
-  Layer.mergeAll(shipping, packing, Layer.unwrapEffect(Effect.as(DurableActors.ready, printer))),
+  Layer.mergeAll(shipping, packing, Layer.unwrap(Effect.as(DurableActors.ready, printer))),
   DurableActors.layer([Ledger, Wallet, Order, Cart, engine, ActorQueues.store(), ActorRateLimits.store()])
 )
 
@@ -127,7 +127,7 @@ const discardLetters = Effect.flatMap(deadLetters, (letters) => {
 const month = (number) =>
   Effect.gen(function*() {
     const ids = range(ordersInMonth).map((n) => `order-${number * ordersInMonth + n}`)
-    yield* Effect.provide(Effect.zipRight(Effect.forEach(ids, place), advance("1 hour")), Layer.fresh(shop))
+    yield* Effect.provide(Effect.andThen(Effect.forEach(ids, place), advance("1 hour")), Layer.fresh(shop))
     const rest = Effect.all([
       advance("1 minute"),
       Effect.forEach(ids, answer),
@@ -164,6 +164,9 @@ it.effect(
         "keys ": half["keys "] + 3 * 6 * ordersInMonth
       })
       expect(yield* mentions(yield* ActorStore.ActorStore, "order-")).toEqual([])
-    }).pipe(Effect.provide(ActorStore.layerMemoryWith({ partitions: 2 })), Logger.withMinimumLogLevel(LogLevel.Error)),
+    }).pipe(
+      Effect.provide(ActorStore.layerMemoryWith({ partitions: 2 })),
+      Effect.provideService(References.MinimumLogLevel, "Error")
+    ),
   900_000
 )

@@ -2,8 +2,8 @@
  * The workflows whose executions are stored in the folder `histories`. Never change them, because those files stand for the
  * data of users whose code has stayed the same. Add another workflow instead.
  */
-import { Activity, DurableClock, DurableDeferred, Workflow } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { Actor, DurableActor } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ask } from "../actors/bank.js"
@@ -15,7 +15,7 @@ export const Till = DurableActor.make("Till", { messages: [Add], state: Schema.I
 
 const texts = { success: Schema.String, error: Schema.String }
 const declare = (name) =>
-  Workflow.make({ name, payload: { id: Schema.String }, idempotencyKey: ({ id }) => id, ...texts })
+  Workflow.make(name, { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id, ...texts })
 
 export const [Trip, Leg] = [declare("Trip"), declare("Leg")]
 export const Fragile = declare("Fragile").annotate(Workflow.SuspendOnFailure, true).annotate(ActorWorkflows.Version, 3)
@@ -41,12 +41,12 @@ export const layersOf = (log, isRecording) => {
     early: () => wait("go"),
     paying: () => pay("fare"),
     undoing: () =>
-      Effect.zipRight(
+      Effect.andThen(
         Workflow.withCompensation(activity("seat"), () => Effect.ignore(pay("refund"))),
         Effect.fail("full")
       ),
     interrupted: () =>
-      Effect.zipRight(Workflow.withCompensation(activity("room"), () => Effect.ignore(wait("go"))), wait("never")),
+      Effect.andThen(Workflow.withCompensation(activity("room"), () => Effect.ignore(wait("go"))), wait("never")),
     long: () =>
       Effect.gen(function*() {
         const attempt = Effect.flatMap(
@@ -56,7 +56,7 @@ export const layersOf = (log, isRecording) => {
         const crash = activity("crash", Effect.die(new Error("lost")))
         return [
           yield* Activity.retry(activity("retried", attempt), { times: 5 }),
-          yield* Effect.catchAllDefect(crash, ({ message }) => Effect.succeed(message)),
+          yield* Effect.catchDefect(crash, ({ message }) => Effect.succeed(message)),
           yield* ActorWorkflows.patched("detour"),
           yield* Effect.raceAll([wait("x"), wait("y")]),
           yield* DurableDeferred.raceAll({
@@ -79,7 +79,7 @@ export const layersOf = (log, isRecording) => {
     trip.toLayer(({ id }) => trips[id]()),
     Leg.toLayer(({ id }) => id === "done" ? activity("leg") : wait("go")),
     Fragile.toLayer(() =>
-      Effect.zipRight(activity("sound"), activity("weak", isRecording ? Effect.fail("down") : undefined))
+      Effect.andThen(activity("sound"), activity("weak", isRecording ? Effect.fail("down") : undefined))
     )
   ]
 }

@@ -1,19 +1,18 @@
 /** Workflows whose bodies are the generators of a test, and hosts that run them. */
-import { Activity, DurableClock, DurableDeferred, Workflow } from "@effect/workflow"
 import { Cause, Effect, Fiber, Layer, Option, Schema } from "effect"
+import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import { targetOf } from "synod/durable/actors/internal/calls/calls"
 import { stateJson } from "synod/durable/actors/internal/calls/inspection"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { nameOf } from "synod/durable/workflows/internal/effectWorkflows"
 import { actorIdOf } from "synod/durable/workflows/internal/execution/data"
 import { Execution } from "synod/durable/workflows/internal/execution/declaration"
-import { nameOf } from "synod/edition/Workflows"
 import { story as onStage } from "../actors/stage.js"
 
 /** A workflow with the payload `{ id }`, which succeeds and fails with strings. */
 export const declare = (name = "Job", options = {}) =>
-  Workflow.make({
-    name,
+  Workflow.make(name, {
     payload: { id: Schema.String },
     idempotencyKey: ({ id }) => id,
     success: Schema.String,
@@ -36,16 +35,16 @@ export const race = (name, effects) =>
   DurableDeferred.raceAll({ name, success: Schema.String, error: Schema.String, effects })
 
 /** Runs `other` if the effect fails, or takes longer than this. */
-export const timed = (effect, duration, other) => Effect.orElse(Effect.timeout(effect, duration), () => other)
+export const timed = (effect, duration, other) => Effect.catch(Effect.timeout(effect, duration), () => other)
 
 export const start = (id = "a", workflow = Job) => workflow.execute({ id }, { discard: true })
 /** Gives the result, or the error after "failed: ", or "interrupted", or the message of a defect after "died: ". */
 export const finish = (id = "a", workflow = Job) =>
-  Effect.map(Effect.flatMap(Effect.fork(Effect.exit(workflow.execute({ id }))), Fiber.join), (exit) => {
+  Effect.map(Effect.flatMap(Effect.forkChild(Effect.exit(workflow.execute({ id }))), Fiber.join), (exit) => {
     if (exit._tag === "Success") return exit.value
     const error = Cause.squash(exit.cause)
-    if (Cause.isInterruptedOnly(exit.cause)) return "interrupted"
-    return Cause.isDie(exit.cause) ? `died: ${error.message ?? error}` : `failed: ${error}`
+    if (Cause.hasInterruptsOnly(exit.cause)) return "interrupted"
+    return Cause.hasDies(exit.cause) ? `died: ${error.message ?? error}` : `failed: ${error}`
   })
 export const signal = (name, value = name, id = "a", workflow = Job) =>
   Effect.flatMap(

@@ -1,6 +1,6 @@
 /** A node with a workflow and its API on a real socket. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Layer, Logger, ManagedRuntime, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { ActorAdmin, ActorStore, DurableActors } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect, onTestFinished } from "vitest"
@@ -38,10 +38,10 @@ export const operated = async () => {
   const served = Effect.map(ActorAdmin.serve({ http: "127.0.0.1:0", tokens }), (server) => url = server.url)
   const logger = Logger.make(({ message }) => void log.push([message].flat().join(" ")))
   const runtime = ManagedRuntime.make(
-    Layer.mergeAll(layer, orders, Layer.scopedDiscard(served)).pipe(
+    Layer.mergeAll(layer, orders, Layer.effectDiscard(served)).pipe(
       Layer.provideMerge(DurableActors.layer([Account, ActorWorkflows.engine({ maxHistoryEntries: 12 })])),
       Layer.provide(ActorStore.layerMemoryWith({ partitions: 4 })),
-      Layer.provideMerge(Logger.replace(Logger.defaultLogger, logger))
+      Layer.provideMerge(Logger.layer([logger]))
     )
   )
   onTestFinished(() => runtime.dispose())
@@ -52,7 +52,7 @@ export const operated = async () => {
     }).toBe(status)
   /** Starts an execution, and returns its id when it has this status. */
   const begin = async (id, status) => {
-    const executionId = await runtime.runPromise(Effect.zipRight(start(id, Payout), Payout.executionId({ id })))
+    const executionId = await runtime.runPromise(Effect.andThen(start(id, Payout), Payout.executionId({ id })))
     await reaches(executionId, status)
     return executionId
   }

@@ -1,6 +1,6 @@
 /** A node that pays out from wallets through a provider. Orders and webhooks reach it through its gateway. */
-import { Activity, DurableClock, DurableDeferred, Workflow } from "@effect/workflow"
 import { Effect, Layer, Option, Schema } from "effect"
+import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { appendFileSync } from "node:fs"
 import { createServer } from "node:http"
 import process from "node:process"
@@ -36,8 +36,7 @@ const WalletLive = Wallet.on({
   Lines: (lines) => Actor.reply(lines, lines)
 })
 
-const First = Workflow.make({
-  name: "Payout",
+const First = Workflow.make("Payout", {
   payload: { id: Schema.String },
   idempotencyKey: ({ id }) => id,
   success: Schema.String,
@@ -99,7 +98,7 @@ const DeskLive = Desk.on((self) => ({
     Effect.gen(function*() {
       const found = yield* Payout.poll(yield* Payout.executionId({ id: self.id }))
       const { exit } = (Option.isOption(found) ? Option.getOrUndefined(found) : found) ?? {}
-      return Actor.reply(exit === undefined ? "open" : yield* Effect.catchAll(exit, Effect.succeed), null)
+      return Actor.reply(exit === undefined ? "open" : yield* Effect.catch(exit, Effect.succeed), null)
     })
 }))
 
@@ -109,7 +108,7 @@ const gateway = ActorGateway.make([
   DurableActor.expose(Wallet, { messages: [Lines] })
 ], { ...rules, limits: { maxRequestsPerSecond: 1e6 } })
 
-const layer = Layer.unwrapScoped(Effect.map(gateway, (app) => listening(server, app))).pipe(
+const layer = Layer.unwrap(Effect.map(gateway, (app) => listening(server, app))).pipe(
   Layer.provide(First.toLayer(payout(1))),
   Layer.provide(release === 1 ? Layer.empty : Second.toLayer(payout(2))),
   Layer.provideMerge(

@@ -1,6 +1,6 @@
 /** A payout that waits for the webhook of its provider, and refunds the customer after three days without it. */
-import { Activity, DurableClock, DurableDeferred, Workflow } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import { Actor, DurableActor } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ActorCheck } from "synod/lab"
@@ -10,8 +10,7 @@ export const Wallet = DurableActor.make("Wallet", { messages: [Refund], state: S
   .on({ Refund: (refunds) => refunds + 1 })
 export const refund = Effect.orDie(Effect.flatMap(DurableActor.ref(Wallet, "ann"), DurableActor.tell(new Refund())))
 
-const Payout = Workflow.make({
-  name: "Payout",
+const Payout = Workflow.make("Payout", {
   payload: { id: Schema.String },
   idempotencyKey: ({ id }) => id,
   success: Schema.String

@@ -9,7 +9,7 @@ import { Declined, Order, Paid, Pay, Place, Progress, SeatMap, Show } from "../.
 
 const pass = (seconds: number) => DurableActorTest.advance(seconds * 1_000)
 const send = (id: string, message: Place | Pay | Paid | Declined) =>
-  Effect.flatMap(DurableActor.ref(Order, id), (ref) => DurableActor.execute(ref, message)).pipe(Effect.zipLeft(pass(1)))
+  Effect.flatMap(DurableActor.ref(Order, id), (ref) => DurableActor.execute(ref, message)).pipe(Effect.tap(pass(1)))
 const place = (id: string, quorum: number, paxos: number) =>
   send(id, new Place({ tickets: [{ show: "quorum", seat: quorum }, { show: "paxos", seat: paxos }] }))
 const [pay, paid] = [new Pay({ card: "4242" }), new Paid({ payment: "p" })]

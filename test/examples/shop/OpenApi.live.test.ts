@@ -35,14 +35,14 @@ const buy = async (baseUrl: string) => {
   expect((await client.orderSendCancel("bob.1", {})).status).toBe(403)
 }
 
-it.scopedLive("a client from a public generator places an order", () =>
+it.live("a client from a public generator places an order", () =>
   Effect.gen(function*() {
     const server = createServer()
-    yield* Layer.unwrapScoped(Effect.map(gateway, (app) => listening(server, app))).pipe(
+    yield* Layer.unwrap(Effect.map(gateway, (app) => listening(server, app))).pipe(
       Layer.provide(DurableActors.layer([ShowLive, OrderLive, CustomerLive], { lostAfter: "1 minute" })),
       Layer.provide([ActorStore.layerMemory, Layer.succeed(Payments, {})]),
       Layer.build,
-      Effect.withConfigProvider(ConfigProvider.fromJson({ WEBHOOK_SECRET: "secret" }))
+      Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromJson({ WEBHOOK_SECRET: "secret" }))
     )
     yield* Effect.promise(() => buy(`http://127.0.0.1:${server.address().port}/actors`))
   }))

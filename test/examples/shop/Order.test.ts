@@ -32,7 +32,7 @@ describe("an order of the shop", () => {
 
   it.effect("gives up a provider that never answers, after its timeouts and retries", () => {
     const times: Array<number> = []
-    const Charge = () => Effect.zipRight(Effect.map(Clock.currentTimeMillis, (now) => times.push(now)), Effect.never)
+    const Charge = () => Effect.andThen(Effect.map(Clock.currentTimeMillis, (now) => times.push(now)), Effect.never)
     return run(
       OrderLive,
       "ann.1",

@@ -1,7 +1,7 @@
 /** The options `clock` and `random` are the user's word. The check tests that word, and says what rests on it. */
 /* oxlint-disable no-restricted-properties, house/no-wall-clock -- the check intercepts Date */
 import { describe, expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Semaphore } from "effect"
 import { ActorCheck } from "synod/lab"
 import { sized } from "../../scale.js"
 import { check, type Code, execute, get, gives, go, is, next, Refuse, tell, Toy, work } from "./toys.js"
@@ -72,7 +72,7 @@ describe("the lines of the verdict name", () => {
 })
 
 it("a Semaphore is no log or cache", () => {
-  const permits = Effect.unsafeMakeSemaphore(5)
+  const permits = Semaphore.makeUnsafe(5)
   const Work = () => permits.withPermits(1)(Effect.asVoid(ActorCheck.table("table").get("x")))
   return gives(
     check({ Go: (self) => self.run(work()), Work }, { allow: ["variables"] }),
@@ -82,6 +82,6 @@ it("a Semaphore is no log or cache", () => {
 })
 
 it("a client that polls is named when the search reaches a limit", () => {
-  const ann = Effect.forever(Effect.zipRight(get("a"), Effect.sleep(minute)))
+  const ann = Effect.forever(Effect.andThen(get("a"), Effect.sleep(minute)))
   return gives(check({}, { maxFaults: 0, maxStates: 25, clients: { ann } }), "unknown", /the client ann .* If it polls/)
 })

@@ -7,11 +7,11 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { edition } from "synod/edition/Schemas"
+import { edition } from "synod/network/codec/tree/Schemas"
 import * as Command from "../../cli/support.js"
 import { buildFirst, refusal, run } from "../../cli/support.js"
-import { packages } from "../../edition/repository.js"
 import { childFlags } from "../../flags.js"
+import { packages } from "../../repository.js"
 
 buildFirst()
 
@@ -58,7 +58,7 @@ export const endless = {
 `
 )
 
-describe.sequential("synod check for actors", () => {
+describe("synod check for actors", () => {
   it("tells a violation, draws it, and prints the line that repeats it", async () => {
     const page = join(folder, "page.html")
     const { status, stderr, stdout } = await call(["check", visits, "--trace", page])

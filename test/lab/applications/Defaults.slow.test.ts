@@ -43,7 +43,7 @@ describe("a claim that holds because nothing has happened", () => {
     gives(check(writes, { always: is("A", ""), allow: ["inactivity"] }), "holds", "which no message reaches"))
 
   it("may read an actor that refuses its messages, beside one that changes", () => {
-    const ann = Effect.zipRight(Effect.ignore(execute("b", new Refuse())), tell("a", go))
+    const ann = Effect.andThen(Effect.ignore(execute("b", new Refuse())), tell("a", go))
     const always = { fewer: (view: ActorCheck.View) => view.stateOf(Toy, "b") <= view.stateOf(Toy, "a") }
     return gives(check(writes, { clients: { ann }, always }), "holds")
   })

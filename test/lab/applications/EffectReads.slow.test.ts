@@ -47,7 +47,7 @@ describe(
   "counts as a read of the clock",
   isNamed(/^Box\.Run .*reads the clock/m, {
     "milliseconds": Clock.currentTimeMillis,
-    "nanoseconds": Effect.asVoid(Clock.currentTimeNanos),
+    "nanoseconds": Effect.asVoid(Clock.monotonicTimeNanos),
     "DateTime": DateTime.now,
     "Effect.timed": Effect.timed(Effect.void),
     "a cache": Effect.flatten(Effect.cachedWithTTL(Effect.void, 5)),
@@ -63,7 +63,7 @@ describe(
   isNamed(/^Box\.Run .*draws a random number/, {
     "a fraction": Random.next,
     "any integer": Random.nextInt,
-    "a large range": Random.nextIntBetween(0, 1_000)
+    "a large range": Random.nextIntBetween(0, 1_000, { halfOpen: true })
   })
 )
 
@@ -78,7 +78,7 @@ describe(
 describe("tries each outcome", () => {
   const all: ReadonlyArray<readonly [string, Effect.Effect<unknown, unknown>, string]> = [
     ["a boolean", Random.nextBoolean, "false true"],
-    ["a small range", Random.nextIntBetween(3, 8), "3 4 5 6 7"],
+    ["a small range", Random.nextIntBetween(3, 8, { halfOpen: true }), "3 4 5 6 7"],
     ["a choice", Random.choice(["a", "b", "c", "d"]), "a b c d"],
     ["a shuffle", Effect.map(Random.shuffle("abc"), (one) => [...one].join("")), "abc acb bac bca cab cba"]
   ]

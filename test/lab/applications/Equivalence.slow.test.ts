@@ -1,7 +1,7 @@
 /** A search that merges the equivalent states of workflows shows its claims all that the search of every state shows them. */
 import { expect, it } from "@effect/vitest"
-import { Activity, Workflow } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ActorCheck } from "synod/lab"
 import { applicationOf } from "../../../src/lab/applications/internal/Application.js"
@@ -24,7 +24,7 @@ const searchOf = (work, others, maxFaults, mergesExecutions) =>
       services: body(function*() {
         return yield* work
       }),
-      clients: { shop: Effect.zipRight(start(), others) },
+      clients: { shop: Effect.andThen(start(), others) },
       always: { always: see("always") },
       atEnd: { atEnd: see("end") },
       timeout: "10 minutes",
@@ -47,17 +47,17 @@ const both = Effect.all([signal("x"), signal("y")], { concurrency: 2 })
 it.each([
   [
     "requests and calls that a fault repeats",
-    Effect.zipRight(step("a", Effect.zipLeft(note("a"), refund)), step("b")),
+    Effect.andThen(step("a", Effect.tap(note("a"), refund)), step("b")),
     note("c"),
     1
   ],
   [
     "an interruption and a fault",
-    Effect.zipRight(Workflow.withCompensation(step("a"), () => step("u")), wait("x")),
+    Effect.andThen(Workflow.withCompensation(step("a"), () => step("u")), wait("x")),
     interrupt(),
     1
   ],
-  ["a race of signals", Effect.zipRight(step("a"), race("r", [wait("x"), wait("y")])), both, 0],
+  ["a race of signals", Effect.andThen(step("a"), race("r", [wait("x"), wait("y")])), both, 0],
   [
     "a race of a signal and an activity",
     Effect.tap(race("r", [wait("x"), step("a", Effect.succeed("a"))]), step("b")),
@@ -66,8 +66,8 @@ it.each([
   ],
   [
     "a race with a name that was used before",
-    step("a").pipe(Effect.zipRight(wait("x")), Effect.zipRight(Effect.race(step("a"), wait("y")))),
-    Effect.zipRight(signal("x"), signal("y")),
+    step("a").pipe(Effect.andThen(wait("x")), Effect.andThen(Effect.race(step("a"), wait("y")))),
+    Effect.andThen(signal("x"), signal("y")),
     0
   ]
 ])("%s", async (_, work, others, faults) => {

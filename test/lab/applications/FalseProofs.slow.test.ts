@@ -1,9 +1,10 @@
 /** Programs with a bug that a simpler model would hide. */
 /* oxlint-disable no-restricted-properties, house/no-wall-clock -- the check intercepts Date */
 import { describe, it } from "@effect/vitest"
-import { Cron, Effect, Queue, Schedule, Schema, Stream } from "effect"
+import { Cron, Effect, Queue, Schedule, Schema, Semaphore, Stream } from "effect"
 import { Actor, DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"
+import * as OldSchedule from "../../old/Schedule.js"
 import { inSoak, isSoak } from "../../scale.js"
 import { check, type Code, ends, get, gives, go, is, next, pair, put, tell, Toy, work } from "./toys.js"
 
@@ -79,7 +80,7 @@ describe("errors", () => {
     }
   }
   pair("that differ in a private field", "violated: no dead letters", (hasBug) => {
-    const passing = Schedule.recurWhile((error: unknown) => (error as HttpError).status >= 500)
+    const passing = OldSchedule.recurWhile((error: unknown) => (error as HttpError).status >= 500)
     return check({
       Go,
       Work: () =>
@@ -87,7 +88,7 @@ describe("errors", () => {
           choose(200, 503, hasBug ? 400 : 502),
           (status) => status === 200 ? Effect.void : Effect.fail(new HttpError(status))
         ),
-      job: { retry: Schedule.union(Schedule.recurs(6), passing) }
+      job: { retry: Schedule.min([Schedule.recurs(6), passing]) }
     }, calm)
   })
   pair(
@@ -99,7 +100,7 @@ describe("errors", () => {
     "in a fiber that nobody joins",
     "one of its fibers has crashed",
     {},
-    { clients: { ann: Effect.zipRight(Effect.fork(Effect.die("wrong")), tell("a", go)) } }
+    { clients: { ann: Effect.andThen(Effect.forkChild(Effect.die("wrong")), tell("a", go)) } }
   )
 })
 
@@ -198,7 +199,7 @@ describe("state", () => {
   unknown("in the environment", "changes `process.env`", { Go: () => process.env["TOY_HAS_RUN"] = "yes" })
   const offer = Queue.offer(Effect.runSync(Queue.unbounded<number>()), 1)
   unknown("in the Queue of an Effect", "`offer`", { Go: () => offer })
-  const permits = Effect.unsafeMakeSemaphore(1)
+  const permits = Semaphore.makeUnsafe(1)
   unknown("in a Semaphore", "Set `concurrency`", {
     Go,
     Work: () => permits.withPermits(1)(Effect.asVoid(table.get("x")))
@@ -255,7 +256,7 @@ describe("work without an end", () => {
     it("knows how often a cron fires", async () => {
       const at = (cron: string) =>
         check({
-          Go: (self) => self.remind("tick", { cron: Cron.unsafeParse(cron) }, next),
+          Go: (self) => self.remind("tick", { cron: Cron.parseUnsafe(cron) }, next),
           Next: (self) => self.remind("flush", { after: 10 * minute }, put("")),
           Put
         }, flushed)
@@ -333,7 +334,7 @@ describe("work without an end", () => {
     (hasBug) =>
       check(
         { Go: (self) => self.publish("done") },
-        { ...calm, clients: { ann: Effect.zipRight(tell("a", go), eventOf("a", hasBug ? undefined : 0)) } }
+        { ...calm, clients: { ann: Effect.andThen(tell("a", go), eventOf("a", hasBug ? undefined : 0)) } }
       )
   )
   it("is no deadlock in a watcher with a timeout", () =>

@@ -30,7 +30,7 @@ const examine = async (seed: number) => {
   return { report, missing: [...missing] }
 }
 
-it.sequential("generated applications refute no holds", { timeout: 0 }, async ({ annotate, task }) => {
+it("generated applications refute no holds", { timeout: 0 }, async ({ annotate, task }) => {
   const { from, seeds } = fromEnvironment({ from: 1, seeds: scaled(8, 200) })
   const unknown = new Array<string>()
   for (let seed = from; seed < from + seeds; seed++) {
@@ -65,7 +65,7 @@ const planted = {
   }]
 } as const
 
-it.sequential.for(Object.keys(planted))(
+it.for(Object.keys(planted))(
   "the generator finds a planted fault: %s",
   { timeout: 0 },
   async (name, context) => {

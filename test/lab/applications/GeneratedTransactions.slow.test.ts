@@ -10,7 +10,7 @@ import { walkerOf } from "./walks.js"
 
 const seeds = Array.from({ length: scaled(4, 4) }, (_, seed) => seed)
 
-it.sequential.for(seeds)("the real runtime repeats random runs with two faults: application %i", (seed) => {
+it.for(seeds)("the real runtime repeats random runs with two faults: application %i", (seed) => {
   const application = applicationOfPlan(transactionPlanOf(seed))
   for (const settings of [{}, { keptEvents: [], queriedTypes: ["A"] }]) {
     const { replay, walk } = walkerOf(application, settings)
@@ -18,7 +18,7 @@ it.sequential.for(seeds)("the real runtime repeats random runs with two faults: 
   }
 })
 
-it.sequential.for(seeds)("the check has seen each real ending: application %i", async (seed) => {
+it.for(seeds)("the check has seen each real ending: application %i", async (seed) => {
   const application = applicationOfPlan(transactionPlanOf(seed))
   const seen = new Set<string>()
   const atEnd = { noted: (view) => seen.add(endingOf(application, view)).size > 0 }
@@ -29,7 +29,7 @@ it.sequential.for(seeds)("the check has seen each real ending: application %i", 
   }
 })
 
-it.sequential.for(inSoak(...seeds))(
+it.for(inSoak(...seeds))(
   "the model has each real ending after a fault: application %i",
   { timeout: 0 },
   async (seed) => {

@@ -8,12 +8,13 @@ import { Session } from "node:inspector"
 import { describe, expect, it, vi } from "vitest"
 import { Actor, DurableActor, type DurableActors } from "../../../src/durable.js"
 import * as ActorCheck from "../../../src/lab/applications/ActorCheck.js"
+import * as OldSchema from "../../old/Schema.js"
 import { isSoak, sized } from "../../scale.js"
 
 class Go extends Actor.Request("Go", { success: Schema.Void }) {}
 class Put extends Actor.Message("Put", { n: Schema.Number }) {}
 class Work extends Actor.Message("Work") {}
-class Stub extends Context.Tag("Stub")<Stub, { readonly get: Effect.Effect<number> }>() {}
+class Stub extends Context.Service<Stub, { readonly get: Effect.Effect<number> }>()("Stub") {}
 
 const declared = { messages: [Go, Put], state: Schema.Number, initial: () => 0 } as const
 const Probe = DurableActor.make("Probe", declared)
@@ -100,9 +101,12 @@ const cases = (title: string, all: Record<string, readonly ["holds" | "violated"
   })
 
 const reads = /Probe\.Go.* reads the clock/
-class Stamped
-  extends Schema.Class<Stamped>("Stamped")({ at: Schema.optionalWith(Schema.Number, { default: () => Date.now() }) })
-{}
+class Stamped extends Schema.Class<Stamped>("Stamped")({
+  at: Schema.Number.pipe(
+    Schema.withDecodingDefaultType(Effect.sync(() => Date.now())),
+    Schema.withConstructorDefault(Effect.sync(() => Date.now()))
+  )
+}) {}
 const counter = Metric.counter("probes")
 const traced = Effect.fn("traced")(function*() {
   yield* Effect.withLogSpan(Effect.log("x"), "span")
@@ -173,7 +177,12 @@ cases("a clock with durations", {
 const table = ActorCheck.table<unknown>("table")
 const decides = /does more with the time than store it/
 const isLate = () => Number(Date.now() > Date.UTC(2040, 0))
-const times = { date: Schema.DateFromSelf, utc: Schema.DateTimeUtcFromNumber, iso: Schema.String, seconds: Schema.Int }
+const times = {
+  date: OldSchema.DateFromSelf,
+  utc: Schema.DateTimeUtcFromMillis,
+  iso: Schema.String,
+  seconds: Schema.Int
+}
 class Times extends Actor.Message("Times", times) {}
 const Log = DurableActor.make("Log", {
   messages: [Times],
@@ -252,7 +261,12 @@ cases("a source from before the check does not escape", {
   "a default of a Schema": [
     /holds Date.now|reads the clock/,
     given(
-      Schema.Struct({ at: Schema.optionalWith(Schema.Number, { default: Date.now }) }),
+      Schema.Struct({
+        at: Schema.Number.pipe(
+          Schema.withDecodingDefaultType(Effect.sync(Date.now)),
+          Schema.withConstructorDefault(Effect.sync(Date.now))
+        )
+      }),
       (Row) => doing(() => Schema.decodeSync(Row)({}))
     )
   ],
@@ -274,7 +288,10 @@ const uuid = () => parseInt(crypto.randomUUID(), 16)
 cases("chance", {
   "a rare branch": ["violated", handler(() => Effect.map(Random.next, (x) => bad(x < 0.01)))],
   "a narrow branch": [/draws a random number/, handler(() => bad(Math.abs(Math.random() - 0.3) < 0.01))],
-  "each integer": ["violated", handler(() => Effect.map(Random.nextIntBetween(0, 9), (n) => bad(n === 7)))],
+  "each integer": [
+    "violated",
+    handler(() => Effect.map(Random.nextIntBetween(0, 9, { halfOpen: true }), (n) => bad(n === 7)))
+  ],
   "each integer of node:crypto": ["violated", handler(() => bad(randomInt(2, 9) === 7))],
   "a single byte": [/draws a random number/, doing(() => crypto.getRandomValues(new Uint8Array(1)))],
   "UUIDs differ": ["holds", fresh(uuid)],
@@ -374,8 +391,8 @@ cases("what the check cannot follow", {
   "but runPromise": ["holds", doing(() => Effect.runPromise(Effect.void))],
   "runFork": [/leaves a fiber/, doing((self) => void Effect.runFork(late(self)))],
   "runSync with the clock": [reads, doing(() => Effect.runSync(Clock.currentTimeMillis))],
-  "runSync with chance": [/draws/, doing(() => Effect.runSync(Random.nextIntBetween(0, 100)))],
-  "a daemon": [/leaves a fiber/, doing((self) => Effect.forkDaemon(late(self)))],
+  "runSync with chance": [/draws/, doing(() => Effect.runSync(Random.nextIntBetween(0, 100, { halfOpen: true })))],
+  "a daemon": [/leaves a fiber/, doing((self) => Effect.forkDetach(late(self)))],
   "endless sleeps": [/sleeps again and again/, client(Effect.forever(Effect.sleep(1)))],
   "a loop that waits for the clock": [
     /reads the clock again/,

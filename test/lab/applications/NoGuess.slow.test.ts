@@ -70,7 +70,7 @@ describe("times", () => {
       return `${now - at > minute ? count + 1 : count} ${now}`
     }
     const always = { few: ({ stateOf }) => !stateOf(Toy, "a").startsWith("4 ") }
-    await gives(check({ Go: late }, { ...inTurn(Effect.repeatN(tell("a", go), 3)), always }), "violated")
+    await gives(check({ Go: late }, { ...inTurn(Effect.repeat(tell("a", go), { times: 3 })), always }), "violated")
   })
 
   it("says in its first line and its JSON that holds rests on a sample", async () => {
@@ -239,7 +239,9 @@ describe("a check ends", () => {
 })
 
 describe("past its limit a check walks at random", () => {
-  const clients = Object.fromEntries(["x", "y"].map((name) => [name, Effect.repeatN(tell("a", put(name)), 2)]))
+  const clients = Object.fromEntries(
+    ["x", "y"].map((name) => [name, Effect.repeat(tell("a", put(name)), { times: 2 })])
+  )
   const large = (claim) =>
     check(
       {},

@@ -37,7 +37,7 @@ describe("a job", () => {
       job: { onGiveUp }
     }))
   it("is given up by a Schedule that ends after a day", async () => {
-    const retry = Schedule.spaced("1 second").pipe(Schedule.upTo("1 day"))
+    const retry = Schedule.spaced("1 second").pipe(Schedule.upTo({ duration: "1 day" }))
     await gives(check({ Go, Work: () => mayFail(Effect.void), job: { retry } }), "violated", "no dead letters")
   })
   const set = (value?: boolean) => Effect.asVoid(locks.update("lock", () => value))

@@ -123,7 +123,7 @@ describe("reminders", () => {
       )
   )
   for (
-    const [name, when] of Object.entries({ every: { every: 60_000 }, cron: { cron: Cron.unsafeParse("0 8 * * *") } })
+    const [name, when] of Object.entries({ every: { every: 60_000 }, cron: { cron: Cron.parseUnsafe("0 8 * * *") } })
   ) {
     pair(
       `with ${name} repeat until they are cancelled`,
@@ -352,7 +352,7 @@ describe("a handler", () => {
   it("that runs again does not repeat a call that took effect at its second try", () => {
     // the first message stores its actor, and so would use up its key
     const first = Effect.all([tell("b", put("0")), tell("b", next), get("b")])
-    const again = Effect.zipRight(tell("b", put("1")), tell("b", next))
+    const again = Effect.andThen(tell("b", put("1")), tell("b", next))
     const code: Code = {
       Go: () => Effect.flatMap(first, ([, , state]) => state === "0" ? again : Effect.void),
       Next: (_, state) => state === "0" ? state : `${state}2`
@@ -367,7 +367,7 @@ describe("a handler", () => {
       check(
         {
           Go: (self) =>
-            Effect.zipRight(
+            Effect.andThen(
               hasBug ? tell("b", put("1")) : Effect.sync(() => self.send(Toy, "b", put("1"))),
               Effect.die("oops")
             )
@@ -463,8 +463,7 @@ describe("a failure that needs no claim", () => {
   pair(
     "is an error of a client that no call has caused",
     /no failed clients.*ann.*oops/,
-    (hasBug) =>
-      check({}, { clients: { ann: Effect.zipRight(get("a"), hasBug ? crash() : execute("a", new Refuse())) } })
+    (hasBug) => check({}, { clients: { ann: Effect.andThen(get("a"), hasBug ? crash() : execute("a", new Refuse())) } })
   )
 })
 

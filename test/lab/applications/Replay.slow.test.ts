@@ -35,7 +35,7 @@ it("the jobs of one actor respect their concurrency, which a replay does not enf
       {
         job: { concurrency },
         Go: (self) => [work(), work()].forEach((job) => self.run(job)),
-        Work: () => Effect.zipRight(add(1), add(-1))
+        Work: () => Effect.andThen(add(1), add(-1))
       },
       { maxFaults: 0, always: { alone: ({ entriesOf }) => entriesOf(running).every(([, count]) => count < 2) } }
     )
@@ -75,7 +75,7 @@ describe("a wrong rule gives unknown, and not violated", () => {
 
   it("a key is forgotten", () => {
     plant("call", (move, name, cell) => real.call(move, name, { ...cell, call: { ...cell.call, key: undefined } }))
-    const clients = { ann: Effect.repeatN(tell("a", put("x"), "key"), 1) }
+    const clients = { ann: Effect.repeat(tell("a", put("x"), "key"), { times: 1 }) }
     return gives(check({}, { clients, always: is("a", "", "x") }), "unknown", "nothing in place of the step of Put")
   })
 

@@ -29,7 +29,7 @@ describe("a reminder that has crashed", () => {
     check(
       {
         Go: (self) => self.remind("r", { after: 5 }, next),
-        Next: () => Effect.zipRight(tell("a", put("p")), ActorCheck.mayFail(Effect.void))
+        Next: () => Effect.andThen(tell("a", put("p")), ActorCheck.mayFail(Effect.void))
       },
       { ...calm, clients: { ann: tell("b", go) } }
     )
@@ -37,7 +37,7 @@ describe("a reminder that has crashed", () => {
 
   it("leaves the verdict open if it repeats, and each attempt has an effect", () => {
     const runs = ActorCheck.table<number>("runs")
-    const Next = () => Effect.zipRight(runs.update("", (count = 0) => count + 1), Effect.die("oops"))
+    const Next = () => Effect.andThen(runs.update("", (count = 0) => count + 1), Effect.die("oops"))
     const code: Code = { Go: (self) => self.remind("r", { every: 1_000 }, next), Next }
     return gives(check(code, calm), "unknown", "only the time decides")
   })
@@ -62,7 +62,7 @@ describe("a result whose job is cancelled after its crash", () => {
         ? (self.run(work(), { name: "j" }), "r")
         : (self.cancelJob("j"), "c"),
     Work: () => Effect.succeed(next),
-    Next: (_, state) => state === "r" ? Effect.zipRight(tell("b", go), Effect.die("too early")) : `${state}n`
+    Next: (_, state) => state === "r" ? Effect.andThen(tell("b", go), Effect.die("too early")) : `${state}n`
   }
   const options = { maxFaults: 0, allow: ["crashes", "dead letters"], clients: { ann: tell("a", go) } } as const
   ends("does not arrive", ["c"], check(code, options))
@@ -83,7 +83,7 @@ describe("a strict send that has crashed", () => {
   for (const [what, first] of [["at once", Effect.void], ["after a call", get("c")]] as const) {
     it(`is a deadlock if it always crashes ${what}`, () =>
       gives(
-        check({ order: "strict", Go, Next: () => Effect.zipRight(first, Effect.die("oops")) }, options),
+        check({ order: "strict", Go, Next: () => Effect.andThen(first, Effect.die("oops")) }, options),
         "violated",
         /no deadlocks.*Toy.Next fails again and again/,
         "The real runtime has repeated this run"

@@ -5,7 +5,7 @@ import { Actor, DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"
 import { gives } from "./toys.js"
 
-class Payments extends Context.Tag("Payments")<Payments, { readonly charge: Effect.Effect<boolean> }>() {}
+class Payments extends Context.Service<Payments, { readonly charge: Effect.Effect<boolean> }>()("Payments") {}
 class Hold extends Actor.Request("Hold", { payload: { order: Schema.String }, success: Schema.Boolean }) {}
 class Confirm extends Actor.Message("Confirm", { order: Schema.String }) {}
 class Expired extends Actor.Message("Expired") {}

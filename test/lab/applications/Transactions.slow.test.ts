@@ -77,7 +77,7 @@ describe("the transactions of clients", () => {
   })
 
   it("tell an abort, and leave nothing of it", async () => {
-    const ann = Effect.orElse(transaction([add("b", -11), add("a", 11)]), () => move("a", "b", 1))
+    const ann = Effect.catch(transaction([add("b", -11), add("a", 11)]), () => move("a", "b", 1))
     const { story } = await gives(bank({ ann }, { always: { same: (v) => v.stateOf(Wallet, "a") === 10 } }), "violated")
     expect(story.slice(0, story.indexOf("")).join("\n")).toMatchInlineSnapshot(`
       "1. ann begins a transaction of Add { by: 11 } to Wallet "a" and Add { by: -11 } to Wallet "b"
@@ -201,11 +201,11 @@ describe("a query", () => {
     gives(shop({ ann: fill, bob }), "violated", /the client bob fails.*half/, repeated))
 
   it("sees all of an answered one, and claims see all from the decision on", async () => {
-    const ann = Effect.zipRight(fill, look)
+    const ann = Effect.andThen(fill, look)
     const whole = (view) => view.stateOf(Shelf, "s") + 10 === view.stateOf(Wallet, "w")
     await gives(shop({ ann }, { always: { whole } }), "holds")
     const empty = (view) => view.idsOf(Shelf).length === 0
-    await gives(shop({ ann: Effect.zipRight(Effect.ignore(look), fill) }, { always: { empty } }), "violated", repeated)
+    await gives(shop({ ann: Effect.andThen(Effect.ignore(look), fill) }, { always: { empty } }), "violated", repeated)
   })
 })
 

@@ -64,8 +64,8 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
       unfinished++
       return Queue.offer(requests, Effect.tap(Effect.orDie(effect), () => void unfinished--))
     }
-    yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(requests), Effect.fork)))
-    const lasting = (millis, begin, end) => Effect.zipRight(begin, Effect.delay(end, millis))
+    yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(requests), Effect.forkChild)))
+    const lasting = (millis, begin, end) => Effect.andThen(begin, Effect.delay(end, millis))
     const strikes = {
       kill: (host) => lasting(pick(100, 100, 4_000), host.kill, host.restart()),
       pause: (host) => lasting(5_000, host.pause, host.resume),
@@ -97,7 +97,7 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
           // an outside system stores such a row and sends its notice, whatever becomes of its caller
           if (key !== "all") return yield* update
           const [answer, way] = [yield* Deferred.make(), travel(name, [1, 20, 150, 300])]
-          yield* detach(way.pipe(Effect.zipRight(update), Effect.zipLeft(way), Effect.intoDeferred(answer)))
+          yield* detach(way.pipe(Effect.andThen(update), Effect.tap(way), Deferred.into(answer)))
           return yield* Deferred.await(answer)
         }),
       notify: (type, id, message) =>
@@ -197,7 +197,7 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
       }
       last = ending
     }
-    return yield* Effect.dieMessage("the application does not end")
+    return yield* Effect.die(new Error("the application does not end"))
   })
 
 /** The trouble begins on the way with the number `seed % 8`. */

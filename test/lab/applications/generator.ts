@@ -167,7 +167,10 @@ const call = (action, context) => {
         ? Reflect.get(DurableActor, how)(ref, message, options)
         : DurableActor.transaction(partsOf(action, context), options)
     ),
-    (once) => timeout === undefined ? once : Effect.timeoutFail(once, { duration: timeout, onTimeout: () => "late" }),
+    (once) =>
+      timeout === undefined
+        ? once
+        : Effect.timeoutOrElse(once, { duration: timeout, orElse: () => Effect.fail("late") }),
     Effect.retry({ times: retries }),
     Effect.match({ onSuccess: (answer) => String(answer ?? "told"), onFailure: (error) => error._tag ?? error })
   )
@@ -232,7 +235,7 @@ const actions = {
   request: (action, context) => {
     if (action.timeout !== undefined) return Effect.ignore(Effect.timeout(write(action, context), action.timeout))
     const request = ActorCheck.mayFail(write(action, context))
-    return context._tag === "Work" ? request : Effect.catchAll(request, () => Effect.succeed("failed"))
+    return context._tag === "Work" ? request : Effect.catch(request, () => Effect.succeed("failed"))
   },
   choose: () => ActorCheck.choose("heads", "tails"),
   notify: (action, context) =>
@@ -268,7 +271,7 @@ export const applicationOfPlan = (plan: Plan): ActorCheck.Options => {
       jobs: [Work],
       jobOptions: {
         Work: {
-          retry: Schedule.intersect(Schedule.spaced(100), Schedule.recurs(jobs.attempts - 1)),
+          retry: Schedule.max([Schedule.spaced(100), Schedule.recurs(jobs.attempts - 1)]),
           timeout: jobs.timeout,
           onGiveUp: jobs.hasOnGiveUp ? (job) => resultOf(job, ["given up"]) : undefined
         }

@@ -23,7 +23,7 @@ export const walkerOf = <R>(options: ActorCheck.Options<R>, settings = {}) => {
   const application = { ...applicationOf(options), keptEvents: names, outwardTypes: names, ...settings }
   const scope = Effect.runSync(Scope.make())
   onTestFinished(() => Effect.runSync(Scope.close(scope, Exit.void)))
-  const prepared = Effect.runSync(Scope.extend(prepare(application), scope))
+  const prepared = Effect.runSync(Scope.provide(prepare(application), scope))
   const runner = new Runner(application, prepared)
   runner["verified"] = (input, tape) => perform(runner["setup"], input, tape) // its probes would take most of the time
   const worlds = new Worlds(runner)
@@ -52,7 +52,7 @@ export const walkerOf = <R>(options: ActorCheck.Options<R>, settings = {}) => {
 
 const table = ActorCheck.table<number>("counts")
 const count = (key: string) => Effect.map(table.update(key, (n = 0) => n + 1), String)
-const twice = Effect.zipRight(count("x"), count("y"))
+const twice = Effect.andThen(count("x"), count("y"))
 const orElse = <A, R>(effect: Effect.Effect<A, { readonly _tag: string }, R>) =>
   Effect.match(effect, { onFailure: ({ _tag }) => _tag, onSuccess: String })
 const two = (code: Code, options: Partial<ActorCheck.Options> = {}) =>
@@ -74,7 +74,7 @@ const reminding: Code = {
     self.remind("tick", { every: "1 minute" }, next)
     self.remind("once", { after: "90 seconds" }, put("o"))
     self.remind("date", { at: new Date(Date.now() + 3_600_000) }, put("d"))
-    self.remind("cron", { cron: Cron.unsafeParse("0 4 * * *", "UTC") }, put("c"))
+    self.remind("cron", { cron: Cron.parseUnsafe("0 4 * * *", "UTC") }, put("c"))
   },
   Next: (self, state) => state.length > 40 ? self.cancel("tick") : Effect.map(get("b"), () => state + Date.now())
 }
@@ -93,7 +93,7 @@ const stamp = (message: Go | Next) => Effect.flatMap(DurableActor.ref(Stamped, "
 export const applications: Readonly<Record<string, ActorCheck.Options>> = {
   "asks behind sends": two({
     Go: (self) => self.id === "a" ? self.send(Toy, "b", go) : twice,
-    Next: () => Effect.zipRight(tell("b", put("n")), get("b"))
+    Next: () => Effect.andThen(tell("b", put("n")), get("b"))
   }),
   "concurrent asks": two({
     Go: () =>
@@ -110,7 +110,7 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
   }),
   "a stepTimeout": two({
     stepTimeout: 500,
-    Go: () => Effect.zipRight(tell("b", put("g")), twice),
+    Go: () => Effect.andThen(tell("b", put("g")), twice),
     Next: () => Effect.never
   }),
   "keys": check(
@@ -123,13 +123,13 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
   ),
   "crashes": two({
     Go: (self) => (self.send(Toy, "b", next), self.remind("again", { after: 5 }, next)),
-    Next: () => Effect.zipRight(tell("c", put("n")), Effect.die("no"))
+    Next: () => Effect.andThen(tell("c", put("n")), Effect.die("no"))
   }),
   "retries": two({
     Go: (
       self
     ) => (self.run(work()), self.remind("once", { after: 5 }, next), self.remind("tick", { every: 60_000 }, next)),
-    Next: (_, state) => Effect.zipRight(tell("b", put("n")), ActorCheck.mayFail(Effect.succeed(`${state}n`))),
+    Next: (_, state) => Effect.andThen(tell("b", put("n")), ActorCheck.mayFail(Effect.succeed(`${state}n`))),
     Work: () => Effect.succeed(next)
   }),
   "strict order": two({
@@ -137,7 +137,7 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Go: (self) => (self.send(Toy, "b", next), self.send(Toy, "b", put("g"))),
     Next: (self, state) =>
       self.id === "b" && state === ""
-        ? Effect.zipRight(tell("c", put("n")), Effect.die("no"))
+        ? Effect.andThen(tell("c", put("n")), Effect.die("no"))
         : self.send(Toy, "b", put("n"))
   }),
   "onWake": check({
@@ -152,14 +152,14 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Go: twoJobs,
     Next: (self) =>
       self.id === "a"
-        ? Effect.zipRight(tell("b", put("w")), get("b"))
+        ? Effect.andThen(tell("b", put("w")), get("b"))
         : self.remind("tick", { every: 1_000 }, put("t")),
     Work: () => Effect.map(twice, put)
   }),
   "an onWake that fails": check({
     onWake: () => next,
     Next: (self, state) =>
-      self.id === "a" && Effect.zipRight(tell("b", put("w")), state === "" ? Effect.die("no") : get("b")),
+      self.id === "a" && Effect.andThen(tell("b", put("w")), state === "" ? Effect.die("no") : get("b")),
     Go: () => "go"
   }),
   "jobs that ask": two({
@@ -167,14 +167,19 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Go: (self) => (twoJobs(self, ""), self.send(Toy, "b", put("s"))),
     Next: () => twice,
     Work: ({ text }) =>
-      count("j").pipe(Effect.zipRight(tell("b", put(text))), Effect.zipRight(execute("a", next)), Effect.as(put("r")))
+      count("j").pipe(Effect.andThen(tell("b", put(text))), Effect.andThen(execute("a", next)), Effect.as(put("r")))
   }),
   "jobs that are given up": two({
     Go: twoJobs,
     Work: (_, { key }) => Effect.asVoid(ActorCheck.mayFail(table.add(key, 1)))
   }),
   "jobs with a timeout": two({
-    job: { timeout: 1_000, concurrency: 1, retry: Schedule.upTo(Schedule.spaced(1_000), 2_500), onGiveUp },
+    job: {
+      timeout: 1_000,
+      concurrency: 1,
+      retry: Schedule.upTo(Schedule.spaced(1_000), { duration: 2_500 }),
+      onGiveUp
+    },
     Go: twoJobs,
     Work: () =>
       Effect.flatMap(ActorCheck.choose(twice, Effect.delay(twice, 2_000), Effect.never, get("b")), Effect.map(put))
@@ -184,9 +189,9 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Next: (self, state) => state === "" ? (self.run(work(), { name: "w" }), "n") : self.cancelJob("w"),
     Work: (_, { key }) =>
       count(key).pipe(
-        Effect.zipRight(ActorCheck.notify(Toy, "b", put(key))),
-        Effect.zipRight(twice),
-        Effect.zipRight(execute("a", next))
+        Effect.andThen(ActorCheck.notify(Toy, "b", put(key))),
+        Effect.andThen(twice),
+        Effect.andThen(execute("a", next))
       )
   }),
   "reminders": two(reminding, { clock: "stored" }),
@@ -213,7 +218,7 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Go: (self) => Effect.map(count("x"), (n) => [n, "e"].forEach((one) => self.publish(one)))
   }, {
     clients: {
-      ann: Effect.repeatN(tell("a", go), 2),
+      ann: Effect.repeat(tell("a", go), { times: 2 }),
       ...Object.fromEntries([undefined, 0].map((after) => [
         `after ${after}`,
         Effect.flatMap(

@@ -1,5 +1,5 @@
 /** The way of a result from the process of a node to `check`. */
-import { Chunk, Data, Duration, Either, Equal, Exit, HashMap, HashSet, Option, Schema } from "effect"
+import { Chunk, Data, Duration, Equal, Exit, HashMap, HashSet, Option, Result, Schema } from "effect"
 import { deserialize, serialize } from "node:v8"
 import { expect, it } from "vitest"
 import { pack, unpack } from "../../../src/lab/benchmark/internal/results.js"
@@ -24,8 +24,8 @@ it("the containers of Effect arrive equal, at any depth", () => {
   const all: ReadonlyArray<unknown> = [
     none,
     Option.some(undefined),
-    Either.right(none),
-    Either.left(none),
+    Result.succeed(none),
+    Result.fail(none),
     Exit.succeed(none),
     Chunk.make(none, Option.some(1)),
     HashMap.make([new Key({ id: 1 }), none]),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import { check } from "synod/lab/checker/Checker"
 import { Entry, Frontier } from "synod/lab/checker/internal/search/Frontier"

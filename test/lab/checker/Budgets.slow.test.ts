@@ -1,6 +1,6 @@
 /** The verdicts of searches that end at a limit. */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import type { Options } from "synod/lab/checker/Checker"
 import { check } from "synod/lab/checker/Checker"
 import type { ActionModel, Property } from "synod/lab/model/ActionModel"

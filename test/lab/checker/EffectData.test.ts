@@ -1,6 +1,5 @@
-import { BigDecimal, Chunk, Data, Duration, Exit, HashMap, HashSet, Option, Schema, Trie } from "effect"
+import { BigDecimal, Chunk, Data, Duration, Exit, HashMap, HashSet, Option, Result, Schema, Trie } from "effect"
 import * as DateTime from "effect/DateTime"
-import * as Either from "effect/Either"
 import * as MutableHashMap from "effect/MutableHashMap"
 import * as MutableHashSet from "effect/MutableHashSet"
 import { describe, expect, it } from "vitest"
@@ -30,7 +29,7 @@ const boxes: Record<string, (n: number) => unknown> = {
   Chunk: (n) => Chunk.make(0, n),
   Trie: (n) => Trie.make(["k", n]),
   Option: (n) => [Option.some(n), Option.none()],
-  Either: (n) => [Either.right(n), Either.left(0)],
+  Either: (n) => [Result.succeed(n), Result.fail(0)],
   "a successful Exit": (n) => Exit.succeed(n),
   "a failed Exit": (n) => Exit.fail(n),
   Duration: (n) => Duration.millis(n),
@@ -93,7 +92,7 @@ describe("the data types of Effect in a state", () => {
 
   it("a symmetry renames the content of classes, Options and Exits, and refuses collections", () => {
     const swap = new Map([["a", "b"], ["b", "a"]])
-    const holding = (by: string) => [new Vote({ by }), Option.some(by), Either.left(by), Exit.succeed(by)]
+    const holding = (by: string) => [new Vote({ by }), Option.some(by), Result.fail(by), Exit.succeed(by)]
     expect(JSON.stringify(Symmetry.permute(holding("a"), swap))).toBe(JSON.stringify(holding("b")))
     expect(() => Symmetry.permute(HashSet.make("a"), swap)).toThrow("cannot be renamed")
   })

@@ -3,7 +3,7 @@
  * strongly connected set of places that satisfies all fairness. The reference tries all sets.
  */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { alternatingBit } from "synod/lab/catalogue/published/AlternatingBit"
 import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import { check, start } from "synod/lab/checker/Checker"

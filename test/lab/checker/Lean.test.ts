@@ -1,12 +1,13 @@
 /** A search with little memory: the same states and verdicts, and traces that are runs of the model. */
 import { expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { peterson } from "synod/lab/catalogue/published/Peterson"
 import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import type { Options } from "synod/lab/checker/Checker"
 import { check, checkSystem, start } from "synod/lab/checker/Checker"
 import * as ActionModel from "synod/lab/model/ActionModel"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
+import { property } from "../../properties.js"
 
 type Place = { readonly at: number }
 
@@ -31,7 +32,7 @@ const model = (edges: ReadonlyArray<ReadonlyArray<number>>, wall: number) =>
     boundary: ({ at }) => at < wall
   })
 
-it.prop("law: a lean search reaches the states and verdicts of a complete one", [
+property("law: a lean search reaches the states and verdicts of a complete one", [
   anyEdges,
   FastCheck.integer({ min: 2, max: places })
 ], ([edges, wall]) => {

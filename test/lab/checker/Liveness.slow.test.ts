@@ -1,6 +1,6 @@
 /** Properties of whole runs, under weak and strong fairness. */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import type { Verdict } from "synod/lab/checker/Checker"
 import { check } from "synod/lab/checker/Checker"
 import type { Property } from "synod/lab/model/ActionModel"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { alternatingBit } from "synod/lab/catalogue/published/AlternatingBit"
 import { ewd840 } from "synod/lab/catalogue/published/Ewd840"
 import { linearEquation } from "synod/lab/catalogue/published/LinearEquation"
@@ -18,6 +18,7 @@ import { StateTable } from "synod/lab/checker/internal/tables/StateTable"
 import type { ActionModel, Property } from "synod/lab/model/ActionModel"
 import * as Model from "synod/lab/model/ActionModel"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
+import { property as propertyOf } from "../../properties.js"
 
 type Counter = { readonly n: number; readonly log: ReadonlyArray<number> }
 
@@ -298,7 +299,7 @@ const unlimited = {
 const judgeOf = (state: Judge["state"]): Judge => ({ isDecided: false, state, step: undefined, ended: undefined })
 
 describe("the search engine", () => {
-  it.prop("law: exact mode distinguishes states with equal fingerprints", [anyEdges], ([edges]) => {
+  propertyOf("law: exact mode distinguishes states with equal fingerprints", [anyEdges], ([edges]) => {
     const reached = new Set([0])
     for (const state of reached) for (const to of edges[state]!) reached.add(to)
     for (const order of ["breadth", "depth"] as const) {
@@ -324,7 +325,7 @@ describe("the search engine", () => {
     decides: FastCheck.nat(600)
   })
 
-  it.prop(
+  propertyOf(
     "law: looking up successors in batches changes nothing, whatever ends the search",
     [limited],
     ([{ decides, edges, pieces }]) => {
@@ -372,7 +373,7 @@ describe("the search engine", () => {
 
   const stride = FastCheck.integer({ min: 2, max: 90 })
 
-  it.prop("law: a search continues after its table of states was full", [limited, stride], ([{ edges }, every]) => {
+  propertyOf("law: a search continues after its table of states was full", [limited, stride], ([{ edges }, every]) => {
     const visited = (space: Space, isFull: () => boolean) => {
       const seen: Array<number> = []
       const judge = judgeOf(([state]) => seen.push(state!))
@@ -410,7 +411,7 @@ describe("the search engine", () => {
     expect(search.failure).toEqual({ number: 0, error: new Error("broken") })
   })
 
-  it.prop("law: depth first, the states on the path are the path to the current state", [anyEdges], ([edges]) => {
+  propertyOf("law: depth first, the states on the path are the path to the current state", [anyEdges], ([edges]) => {
     let longest = 0
     const judge = judgeOf((_, __, number) => {
       const way = search.trail.to(number)

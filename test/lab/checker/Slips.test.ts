@@ -1,9 +1,9 @@
 import { Order, SortedSet } from "effect"
-import { edition } from "synod/edition/Schemas"
 import * as Checker from "synod/lab/checker/Checker"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import * as SystemModel from "synod/lab/model/SystemModel"
 import * as Workload from "synod/lab/model/Workload"
+import { edition } from "synod/network/codec/tree/Schemas"
 import { describe, expect, it } from "vitest"
 
 const always = (holds, more = {}) => [{ name: "claim", kind: "always", holds, ...more }]
@@ -176,7 +176,7 @@ describe("two values that a function can tell apart", () => {
 
   // Effect 4 has no SortedSet
   it.runIf(edition === 3)("are refused if they are SortedSets with different orders", () => {
-    const [up, down] = [Order.number, Order.reverse(Order.number)].map((order) => SortedSet.make(order)(1))
+    const [up, down] = [Order.Number, Order.flip(Order.Number)].map((order) => SortedSet.make(order)(1))
     expect(() => apart(up, down, (set) => [...SortedSet.add(set, 2)][0] === 2)).toThrow("Order")
   })
 })

@@ -1,11 +1,12 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { encode } from "synod/core/Canonical"
 import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"
 import { check, start } from "synod/lab/checker/Checker"
 import type { ActionModel, Assignment } from "synod/lab/model/ActionModel"
 import { assign, make } from "synod/lab/model/ActionModel"
 import { group, permuteState } from "synod/lab/model/Symmetry"
+import { property } from "../../properties.js"
 import { scaled } from "../../scale.js"
 
 type Variables = {
@@ -82,7 +83,7 @@ const orbitsOf = <V extends { readonly [name: string]: unknown }>(model: ActionM
 }
 
 describe("symmetry", () => {
-  it.prop(
+  property(
     "law: the stored states are exactly the orbits, and nothing else changes",
     [
       FastCheck.integer({ min: 1, max: 4 }),

@@ -1,4 +1,4 @@
-import { Data, Either, HashMap, Option, Redacted, Schema } from "effect"
+import { HashMap, Option, Redacted, Result, Schema } from "effect"
 import { deserialize, serialize } from "node:v8"
 import { MessageChannel } from "node:worker_threads"
 import * as Choice from "synod/core/Choice"
@@ -191,11 +191,11 @@ describe("a verdict of the checker", () => {
     for (
       const [wrap, unwrap] of [
         [Option.some, Option.getOrThrow],
-        [(n) => n < 3 ? Either.right(n) : Either.left(n), Either.merge],
-        [(n) => Data.struct({ n }), ({ n }) => n],
-        [(n) => Data.tuple(n), ([n]) => n],
+        [(n) => n < 3 ? Result.succeed(n) : Result.fail(n), Result.merge],
+        [(n) => ({ n }), ({ n }) => n],
+        [(n) => [n], ([n]) => n],
         [(n) => new Count({ n }), ({ value }) => value],
-        [(n) => HashMap.make(["n", n], ["m", 0]), (map) => HashMap.unsafeGet(map, "n")],
+        [(n) => HashMap.make(["n", n], ["m", 0]), (map) => HashMap.getUnsafe(map, "n")],
         [(n) => BigInt64Array.of(BigInt(n)), ([n]) => Number(n)]
       ]
     ) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { ewd840 } from "synod/lab/catalogue/published/Ewd840"
 import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import { twoPhaseCommit } from "synod/lab/catalogue/published/TwoPhaseCommit"

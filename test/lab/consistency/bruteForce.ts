@@ -1,5 +1,5 @@
 /** Slow but simple checkers that the linearizability checker is compared with, and small random histories for them. */
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { type Event, fromEvents, type History, MalformedHistory, type Operation } from "synod/lab/consistency/History"
 import type { Specification, Value } from "synod/lab/consistency/Specification"
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { type Event, fromEvents, type History, MalformedHistory } from "synod/lab/consistency/History"
 import { check, checkWith, type Result } from "synod/lab/consistency/Linearizability"
 import { fencedLock, type LockInput } from "synod/lab/consistency/Locks"

@@ -1,6 +1,6 @@
 /** Each consistency level accepts and refuses the right histories. */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Causal from "synod/lab/consistency/Causal"
 import { counter, type CounterInput, set, type SetInput } from "synod/lab/consistency/Collections"
 import * as Consistency from "synod/lab/consistency/Consistency"

@@ -1,6 +1,6 @@
 /** Transactions that append to lists, as Elle checks them. */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import type { ListOperation, ListTransaction, Ordering } from "synod/lab/consistency/ListAppend"
 import { AppendedTwice, check } from "synod/lab/consistency/ListAppend"
 import { scaled, sized } from "../../scale.js"

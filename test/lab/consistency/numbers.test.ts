@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { checkFile } from "synod/lab/consistency/CheckFile"
 import { type Format, ImportError, parse, toSynod } from "synod/lab/consistency/Import"
 import { scaled } from "../../scale.js"

@@ -1,5 +1,5 @@
 /** The shipped objects with their operations and the outputs to try, for property tests. */
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Collections from "synod/lab/consistency/Collections"
 import * as Locks from "synod/lab/consistency/Locks"
 import type { KeyValueInput, RegisterInput, Specification, Value } from "synod/lab/consistency/Specification"

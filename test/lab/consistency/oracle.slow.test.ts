@@ -1,6 +1,6 @@
 /** The check for linearizability agrees with a brute force over all orders. */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { fromEvents, MalformedHistory } from "synod/lab/consistency/History"
 import { check, checkWith, type Result } from "synod/lab/consistency/Linearizability"
 import { casRegister, type RegisterInput, type Value } from "synod/lab/consistency/Specification"

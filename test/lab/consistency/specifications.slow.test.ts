@@ -1,6 +1,6 @@
 /** The sequential specifications of registers, queues, sets, locks and other objects. */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Collections from "synod/lab/consistency/Collections"
 import * as Locks from "synod/lab/consistency/Locks"
 import type { Specification, Value } from "synod/lab/consistency/Specification"

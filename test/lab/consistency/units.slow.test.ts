@@ -1,6 +1,6 @@
 /** Recorders, budgets and importers of histories. */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { checkFile } from "synod/lab/consistency/CheckFile"
 import { fromEvents, type History, makeRecorder, MalformedHistory } from "synod/lab/consistency/History"
 import { type Format, formats, ImportError, type Input, parse, toSynod } from "synod/lab/consistency/Import"

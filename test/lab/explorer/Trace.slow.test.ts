@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { encode } from "synod/core/Canonical"
 import * as Choice from "synod/core/Choice"
 import type { Vocabulary } from "synod/core/Protocol"

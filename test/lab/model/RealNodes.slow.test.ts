@@ -55,7 +55,7 @@ const generated = (seed: number, onCall: (call: string) => void = () => {}) => {
   }
 }
 
-const Hosted = Context.GenericTag("Hosted")
+const Hosted = Context.Service("Hosted")
 const clients = [0, 1, 2, 3]
 
 /** Returns the calls of the handlers and the kills in their order, and the events and answers that have left the nodes. */
@@ -72,7 +72,7 @@ const realRun = (seed: number) =>
     })
     const codecs = { message: plainData, record: plainData, durable: plainData }
     const layerOf = (node) =>
-      Layer.scoped(
+      Layer.effect(
         Hosted,
         ProtocolNode.make({
           protocol,
@@ -93,8 +93,8 @@ const realRun = (seed: number) =>
         Effect.ignore
       )
     )
-    const crash = (node) => Effect.zipRight(soon(node.kill), soon(node.restart()))
-    yield* Effect.all([...asks, Effect.zipRight(crash(some()), crash(some())), Effect.sleep(300)], {
+    const crash = (node) => Effect.andThen(soon(node.kill), soon(node.restart()))
+    yield* Effect.all([...asks, Effect.andThen(crash(some()), crash(some())), Effect.sleep(300)], {
       concurrency: "unbounded"
     })
     return { calls: [...calls], outputs }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { encode } from "synod/core/Canonical"
 import { singleDecreePaxos } from "synod/lab/catalogue/published/SingleDecreePaxos"
 import { Entry } from "synod/lab/checker/internal/search/Frontier"

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import type { Entry } from "../../../src/lab/simulation/internal/Agenda.js"
 import { Agenda } from "../../../src/lab/simulation/internal/Agenda.js"
 import { scaled } from "../../scale.js"

@@ -53,10 +53,10 @@ const spawnCart = ActorSystem.spawn(Cart, { name: "cart", supervision: Supervisi
 type Test = (cart: CartRef) => Effect.Effect<unknown, unknown, ActorSystem.ActorSystem>
 type Program = Parameters<typeof Deterministic.check<unknown, unknown>>[0]
 
-const thenFail = Effect.zipRight(Effect.sleep("1 second"), Effect.fail("wrong"))
+const thenFail = Effect.andThen(Effect.sleep("1 second"), Effect.fail("wrong"))
 
 const locally = (test: Test): Program =>
-  Effect.flatMap(spawnCart, test).pipe(Effect.zipRight(thenFail), Effect.provide(ActorSystem.layerLocal()))
+  Effect.flatMap(spawnCart, test).pipe(Effect.andThen(thenFail), Effect.provide(ActorSystem.layerLocal()))
 
 /** A cart on the node b, and its ref on the node a. */
 const twoNodes = Effect.gen(function*() {
@@ -71,7 +71,7 @@ const twoNodes = Effect.gen(function*() {
 })
 
 const remotely = (test: Test): Program =>
-  Effect.zipRight(Effect.flatMap(twoNodes, ({ a, cart }) => a.run(test(cart))), thenFail)
+  Effect.andThen(Effect.flatMap(twoNodes, ({ a, cart }) => a.run(test(cart))), thenFail)
 
 const failureOf = async (program: Program, options: Deterministic.CheckOptions = {}) => {
   const found = await Effect.runPromise(
@@ -146,7 +146,7 @@ describe.each([["on one node", locally], ["on two nodes", remotely]])("the story
 
   it("has a crash with its error, and the state after the restart", async () => {
     const text = await told((cart) =>
-      Effect.zipRight(ActorRef.ask(cart, new Add({ item: "tea" })), ActorRef.tell(cart, new Break()))
+      Effect.andThen(ActorRef.ask(cart, new Add({ item: "tea" })), ActorRef.tell(cart, new Break()))
     )
     expect(text).toContain([
       `cart handles Break from caller 1`,
@@ -159,7 +159,7 @@ describe.each([["on one node", locally], ["on two nodes", remotely]])("the story
 
   it("has a message to an actor that has terminated", async () => {
     const text = await told((cart) =>
-      Effect.zipRight(ActorSystem.stop(cart), ActorRef.tell(cart, new Put({ item: "tea" })))
+      Effect.andThen(ActorSystem.stop(cart), ActorRef.tell(cart, new Put({ item: "tea" })))
     )
     expect(text).toMatch(/cart NEVER GETS Put \{ item: "tea" \} from caller 1: the actor .*(terminated|ended)/)
     expect(text).not.toContain("NOT HANDLED")
@@ -182,7 +182,7 @@ describe.each([["on one node", locally], ["on two nodes", remotely]])("the story
     const token = Redacted.make("hunter2")
     const { found, page, text } = await failureOf(
       program((cart) =>
-        Effect.zipRight(ActorRef.ask(cart, new Login({ token })), ActorRef.tell(cart, new Leak({ token })))
+        Effect.andThen(ActorRef.ask(cart, new Login({ token })), ActorRef.tell(cart, new Leak({ token })))
       ),
       { internals }
     )
@@ -255,7 +255,7 @@ describe("the story of plain actors", () => {
     const { page, text } = await failureOf(Effect.gen(function*() {
       const { a, b, cart, cluster } = yield* twoNodes
       const send = (who: string, message: Put | Hang) =>
-        Effect.zipRight(a.run(Effect.withSpan(ActorRef.tell(cart, message), who)), Effect.sleep(20))
+        Effect.andThen(a.run(Effect.withSpan(ActorRef.tell(cart, message), who)), Effect.sleep(20))
       yield* cluster.setLinks(a, b, { loss: 1 })
       yield* send("ann", new Put({ item: "tea" }))
       yield* cluster.heal
@@ -283,7 +283,7 @@ describe("the story of plain actors", () => {
 
   it("tells of an answer that is lost", async () => {
     const { text } = await failureOf(Effect.flatMap(twoNodes, ({ a, b, cart, cluster }) =>
-      Effect.zipRight(
+      Effect.andThen(
         cluster.setLinks(b, a, { loss: 1 }, { oneWay: true }),
         a.run(ActorRef.ask(cart, new Add({ item: "tea" }), { timeout: 100 }))
       )))

@@ -50,12 +50,12 @@ const pair = Effect.gen(function*() {
   const primary = yield* start(a)
   const backup = yield* start(b)
   const write = (value: number) =>
-    Effect.zipRight(primary.machine.run(primary.running.request({ _tag: "Write", value })), Effect.sleep(100))
+    Effect.andThen(primary.machine.run(primary.running.request({ _tag: "Write", value })), Effect.sleep(100))
   return { primary, write, loseAll: cluster.setLinks(primary.machine, backup.machine, { loss: 1 }), heal: cluster.heal }
 })
 
 const failureOf = async (program: Parameters<typeof Deterministic.check<unknown, unknown>>[0]) => {
-  const check = Deterministic.check(Effect.zipRight(program, Effect.fail("wrong")), {
+  const check = Deterministic.check(Effect.andThen(program, Effect.fail("wrong")), {
     seeds: 1,
     reduceFor: 0,
     onFailure: () => {}

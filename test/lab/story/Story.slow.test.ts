@@ -63,7 +63,7 @@ const shop = Effect.gen(function*() {
     const buy = Effect.flatMap(DurableActor.ref(orders[0]!, id), DurableActor.ask(new Buy({ seat }), { key: "buy" }))
     yield* Nodes.eventually(nodes[0]!.run(buy), { within: "1 minute" })
     yield* Effect.sleep(200)
-    if (id === "ann") yield* Effect.zipRight(nodes[bank.node]!.restart(), Effect.sleep("5 seconds"))
+    if (id === "ann") yield* Effect.andThen(nodes[bank.node]!.restart(), Effect.sleep("5 seconds"))
   }
   expect(bank.cents).toBe(480)
 })
@@ -106,8 +106,8 @@ const tell = (id: string, message: Relay | Break | Hang) =>
 
 const inMemory = <A, E>(program: Effect.Effect<A, E, DurableActors.DurableActors>, failure = "wrong") =>
   program.pipe(
-    Effect.zipRight(Effect.sleep("5 seconds")),
-    Effect.zipRight(Effect.fail(failure)),
+    Effect.andThen(Effect.sleep("5 seconds")),
+    Effect.andThen(Effect.fail(failure)),
     Effect.provide(DurableActors.layer([Counter])),
     Effect.provide(ActorStore.layerMemory)
   )

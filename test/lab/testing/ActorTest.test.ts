@@ -59,7 +59,7 @@ describe("ActorTest", () => {
       const probe = yield* ActorTest.probe([Ring, Price])
       const ref = yield* ActorSystem.spawn(clock(probe.ref))
       for (const [exit, bought] of [[Exit.succeed(7), 7], [Exit.fail("sold out"), -1]] as const) {
-        const answer = yield* Effect.fork(ActorRef.ask(ref, new Buy()))
+        const answer = yield* Effect.forkChild(ActorRef.ask(ref, new Buy()))
         yield* probe.reply(yield* probe.expect("Price"), exit)
         expect(yield* Fiber.join(answer)).toBe(bought)
       }

@@ -48,7 +48,7 @@ describe("a box office with buyers on another node", () => {
     "sells each seat once on virtual time, although the network loses, repeats, delays and reorders messages",
     { seeds: scaled(5, 100), timeout: scaled(300_000) },
     Effect.gen(function*() {
-      const seed = yield* Random.nextIntBetween(0, 1_000_000)
+      const seed = yield* Random.nextIntBetween(0, 1_000_000, { halfOpen: true })
       const { decorated } = yield* FaultInjection.make(yield* memory(), {
         choice: Choice.random(seed),
         faults: {

@@ -58,8 +58,8 @@ describe.each(Object.entries<(check: () => void) => Program>({
   "Effect.try of a step": (check) => durable(Effect.try(check), Effect.void),
   "apply": (check) => replicated({ ...counter, apply: (total) => (check(), [total, 0]) }),
   "applyAll": (check) => replicated({ ...counter, applyAll: (total) => (check(), [total, [0]]) }),
-  "a logged failure": (check) => Effect.catchAllCause(Effect.try(check), (cause) => Effect.logWarning("no", cause)),
-  "a logged error": (check) => Effect.catchAll(Effect.try(check), (error) => Effect.logWarning("no", error))
+  "a logged failure": (check) => Effect.catchCause(Effect.try(check), (cause) => Effect.logWarning("no", cause)),
+  "a logged error": (check) => Effect.catch(Effect.try(check), (error) => Effect.logWarning("no", error))
 }))("in %s", (_, program) => {
   it("an assertion fails the run", async () => {
     expect(await failureOf(program(() => expect(-5, "overdrawn").toBe(0)))).toContain("overdrawn")

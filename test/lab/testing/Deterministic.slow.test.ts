@@ -5,6 +5,7 @@ import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Queue from "effect/Queue"
 import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
@@ -32,13 +33,16 @@ const busy = Effect.gen(function*() {
   const say = (text: string) => Effect.sync(() => void order.push(text))
   yield* Effect.all([
     Effect.repeat(
-      Effect.flatMap(Random.nextIntBetween(1, 20), (n) => Effect.andThen(Effect.sleep(n), say(`slept ${n}`))),
+      Effect.flatMap(
+        Random.nextIntBetween(1, 20, { halfOpen: true }),
+        (n) => Effect.andThen(Effect.sleep(n), say(`slept ${n}`))
+      ),
       {
         times: 5
       }
     ),
     Stream.runForEach(Stream.take(Stream.fromQueue(queue), 5), (n) => say(`took ${n}`)),
-    Effect.forEach([1, 2, 3, 4, 5], (n) => Effect.andThen(Queue.offer(queue, n), Effect.yieldNow())),
+    Effect.forEach([1, 2, 3, 4, 5], (n) => Effect.andThen(Queue.offer(queue, n), Effect.yieldNow)),
     Effect.race(Effect.as(Effect.sleep(7), "slow"), Effect.as(Effect.sleep(7), "quick")).pipe(Effect.flatMap(say)),
     Effect.retry(Effect.fail("no"), Schedule.jittered(Schedule.recurs(3))).pipe(Effect.ignore),
     Effect.promise(async () => {
@@ -121,7 +125,7 @@ describe("the deterministic runtime", () => {
 
   it.effect("intervals, immediates, ticks and microtasks all run within one turn of the real event loop", () =>
     Effect.gen(function*() {
-      const program = Effect.async<ReadonlyArray<string>>((resume) => {
+      const program = Effect.callback<ReadonlyArray<string>>((resume) => {
         const order: Array<string> = []
         setTimeout(() => order.push(`timeout ${Date.now()}`), 25)
         const stopped = setTimeout(() => order.push("never"), 15)
@@ -180,9 +184,9 @@ describe("the deterministic runtime", () => {
     Effect.gen(function*() {
       const program = Effect.gen(function*() {
         const never = yield* Deferred.make<void>()
-        const fiber = yield* Effect.fork(Effect.withSpan(Deferred.await(never), "reader"))
-        yield* Effect.yieldNow()
-        yield* Effect.fromFiber(fiber)
+        const fiber = yield* Effect.forkChild(Effect.withSpan(Deferred.await(never), "reader"))
+        yield* Effect.yieldNow
+        yield* Fiber.join(fiber)
       })
       const deadlock = failureOf((yield* Deterministic.run(program, { preemption: 0 })).exit)
       expect(deadlock).toMatchObject({ _tag: "Deadlock", millis: 0 })
@@ -202,7 +206,7 @@ describe("the deterministic runtime", () => {
       // a timeout in virtual time does not hide the escape
       const bounded = Effect.timeoutOption(reads, "1 second")
       expect(failureOf((yield* Deterministic.run(bounded)).exit)).toMatchObject({ _tag: "Escape" })
-      const woken = Effect.async<void>((resume) => {
+      const woken = Effect.callback<void>((resume) => {
         capturedTimeout(() => resume(Effect.void), 1)
       })
       const escape = failureOf((yield* Deterministic.run(woken)).exit)
@@ -212,7 +216,7 @@ describe("the deterministic runtime", () => {
 
   it.effect("a program without an end stops at its turn limit; one that spins until a timer fires does not reach it", () =>
     Effect.gen(function*() {
-      const endless = Effect.forever(Effect.yieldNow())
+      const endless = Effect.forever(Effect.yieldNow)
       expect(failureOf((yield* Deterministic.run(endless, { maxTurns: 5_000 })).exit)).toMatchObject({
         _tag: "TurnLimit",
         turns: 5_000
@@ -222,7 +226,7 @@ describe("the deterministic runtime", () => {
         setTimeout(() => {
           isDone = true
         }, 10)
-        return Effect.repeat(Effect.yieldNow(), { until: () => isDone })
+        return Effect.repeat(Effect.yieldNow, { until: () => isDone })
       })
       expect((yield* Deterministic.run(spins, { maxTurns: 5_000 })).exit._tag).toBe("Success")
       expect((yield* Deterministic.run(spins, { maxTurns: 5_000, strategy: "pct" })).exit._tag).toBe("Success")
@@ -230,7 +234,7 @@ describe("the deterministic runtime", () => {
 
   it.effect("a defect in a callback ends the run", () =>
     Effect.gen(function*() {
-      const program = Effect.async<void>((_resume) => {
+      const program = Effect.callback<void>((_resume) => {
         setTimeout(() => {
           throw new Error("in a callback")
         }, 1)

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Cause, Clock, Deferred, Effect, Fiber, Layer, Schema, Stream, TestClock } from "effect"
+import { Cause, Clock, Deferred, Effect, Fiber, Layer, Schema, Stream } from "effect"
+import { TestClock } from "effect/testing"
 import { execFile } from "node:child_process"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod/durable"
 import { type Handle, run } from "synod/lab/testing/DurableActorTest"
@@ -49,7 +50,7 @@ const probe = (script: Script, type = Probe) =>
 const worker = probe((self) => self.run(new Work()))
 const go = (actor: Handle<typeof worker>) => actor.tell(new Go())
 const countsOne = (actor: Handle<typeof worker>) =>
-  Effect.map(Effect.zipRight(go(actor), actor.state), (count) => expect(count).toBe(1))
+  Effect.map(Effect.andThen(go(actor), actor.state), (count) => expect(count).toBe(1))
 const askPeer = Effect.flatMap(DurableActor.ref(Peer, "b"), DurableActor.ask(new Count()))
 
 describe("the timeouts of production", () => {
@@ -58,7 +59,7 @@ describe("the timeouts of production", () => {
       probe(() => Effect.sleep("31 seconds")),
       "a",
       {},
-      (actor) => Effect.zipRight(Effect.fork(go(actor)), actor.advance("1 minute"))
+      (actor) => Effect.andThen(Effect.forkChild(go(actor)), actor.advance("1 minute"))
     )
     return Effect.map(defectOf(test), ({ message }) => expect(message).toContain("30000 ms (stepTimeout)"))
   })
@@ -93,7 +94,7 @@ describe("the story", () => {
 describe("a test does not pass", () => {
   const fails = <A, E>(test: Effect.Effect<A, E>, text: RegExp) =>
     Effect.map(defectOf(test), ({ message }) => expect(message).toMatch(text))
-  const aDay = (actor: Handle<typeof worker>) => Effect.zipRight(Effect.fork(go(actor)), actor.advance(day))
+  const aDay = (actor: Handle<typeof worker>) => Effect.andThen(Effect.forkChild(go(actor)), actor.advance(day))
 
   it.effect("if a job has turned an assertion into an error", () => {
     const Work = () => Effect.tryPromise(async () => expect(1).toBe(2))
@@ -102,7 +103,7 @@ describe("a test does not pass", () => {
   it.effect("if a step never ends", () =>
     fails(run(probe(() => Effect.never), "a", { stepTimeout: Infinity }, aDay), /Go.* has not ended/))
   it.effect("if a background fiber crashes", () =>
-    fails(run(probe(() => Effect.forkDaemon(Effect.delay(Effect.die(boom), 5))), "a", {}, aDay), /background.*boom/))
+    fails(run(probe(() => Effect.forkDetach(Effect.delay(Effect.die(boom), 5))), "a", {}, aDay), /background.*boom/))
   it.effect("if it turns the clock back", () => fails(run(worker, "a", {}, (actor) => actor.advance(-5)), /negative/))
 })
 
@@ -122,7 +123,7 @@ describe("time", () => {
       Effect.gen(function*() {
         yield* go(actor)
         yield* TestClock.adjust(day)
-        yield* Effect.fork(Effect.delay(actor.tell(new Note()), 500))
+        yield* Effect.forkChild(Effect.delay(actor.tell(new Note()), 500))
         yield* actor.advance(2 * day)
         expect(yield* actor.published).toEqual([7, day + 7, day + 500, 2 * day + 7])
       })))
@@ -132,11 +133,12 @@ describe("time", () => {
       probe(() => Effect.sleep(500)),
       "a",
       {},
-      (actor) => Effect.flatMap(Effect.fork(go(actor)), (call) => Effect.zipRight(actor.advance(500), Fiber.join(call)))
+      (actor) =>
+        Effect.flatMap(Effect.forkChild(go(actor)), (call) => Effect.andThen(actor.advance(500), Fiber.join(call)))
     ))
 
   it.effect("a promise takes no time, also under a timeout", () => {
-    const Work = () => Effect.as(Effect.timeout(Effect.zipRight(realDelay(20), realDelay(20)), 1), new Note())
+    const Work = () => Effect.as(Effect.timeout(Effect.andThen(realDelay(20), realDelay(20)), 1), new Note())
     return run(worker, "a", { jobs: { Work } }, countsOne)
   })
 
@@ -170,13 +172,13 @@ describe("time", () => {
   }
   for (const [name, chain] of Object.entries(chains)) {
     it.effect(`a chain of ${name} takes no time`, () => {
-      const Work = () => Effect.async<Note>((resume) => void chain(() => resume(Effect.succeed(new Note()))))
+      const Work = () => Effect.callback<Note>((resume) => void chain(() => resume(Effect.succeed(new Note()))))
       return run(worker, "a", { jobs: { Work }, patience: "1 minute" }, countsOne)
     })
   }
 
   it.effect("a callback takes no time", () => {
-    const Work = () => Effect.async<Note>((resume) => void setTimeout(() => resume(Effect.succeed(new Note())), 20))
+    const Work = () => Effect.callback<Note>((resume) => void setTimeout(() => resume(Effect.succeed(new Note())), 20))
     return run(worker, "a", { jobs: { Work } }, countsOne)
   })
 
@@ -254,7 +256,7 @@ describe("the test fails", () => {
       run(
         worker,
         "a",
-        { jobs: { Work: () => Effect.uninterruptible(Effect.async<void>((_resume) => {})) }, patience: 100 },
+        { jobs: { Work: () => Effect.uninterruptible(Effect.callback<void>((_resume) => {})) }, patience: 100 },
         go
       )
     ],

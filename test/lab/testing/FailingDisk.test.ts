@@ -8,7 +8,9 @@ it.each(["running", "paused"])("the nemesis leaves no process %s that has met a 
   await simulate(Effect.gen(function*() {
     const cluster = yield* Nodes.make({ onEvent: ({ kind }) => void kinds.push(kind) })
     const node = yield* cluster.start("a", Layer.empty)
-    const nemesis = yield* Effect.fork(cluster.nemesis({ duration: 1_000, interval: 50, faults: ["failing-disk"] }))
+    const nemesis = yield* Effect.forkChild(
+      cluster.nemesis({ duration: 1_000, interval: 50, faults: ["failing-disk"] })
+    )
     while ((yield* nemesis.poll)._tag === "None") {
       if (kinds.at(-1) === "disk" && kinds.filter((kind) => kind === "disk").length % 2 === 1) {
         yield* node.restart()

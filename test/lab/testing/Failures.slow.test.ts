@@ -18,7 +18,7 @@ const forgetful = Effect.gen(function*() {
   let count = 0
   yield* cluster.start("a", Layer.empty)
   const b = yield* cluster.start("b", Layer.effectDiscard(Effect.sync(() => count = 0)))
-  yield* b.run(Effect.zipRight(Effect.log("counts <one>"), Effect.sync(() => count++)))
+  yield* b.run(Effect.andThen(Effect.log("counts <one>"), Effect.sync(() => count++)))
   yield* cluster.nemesis({ duration: "10 seconds", faults: ["kill", "pause", "skew", "partition"] })
   yield* b.run(Effect.void)
   if (count !== 1) return yield* Effect.fail("the count is lost")
@@ -28,7 +28,7 @@ describe("a failure", () => {
   it("is reported before any further run, and a budget of zero ends the reduction at once", async () => {
     let runs = 0
     const reported: Array<unknown> = []
-    const found = await failureOf(Effect.zipRight(Effect.sync(() => runs++), forgetful), {
+    const found = await failureOf(Effect.andThen(Effect.sync(() => runs++), forgetful), {
       from: 2,
       reduceFor: 0,
       onFailure: (seed, failure) => reported.push(runs, seed, Cause.squash(failure))
@@ -70,7 +70,7 @@ describe("it.sim", () => {
     const slow = Effect.sync(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 350))
     try {
       await expect(
-        sim("slow", { timeout: 300, page, onFailure: () => {} }, Effect.zipRight(slow, Effect.fail("wrong")), replay)
+        sim("slow", { timeout: 300, page, onFailure: () => {} }, Effect.andThen(slow, Effect.fail("wrong")), replay)
       )
         .rejects.toThrow(/^fails under seed 1.*wrong\npage: .*run\.html\nreplay 1$/s)
       expect(readFileSync(page, "utf8")).toContain("slow, seed 1")

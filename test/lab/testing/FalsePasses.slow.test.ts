@@ -1,4 +1,4 @@
-import { Effect, Either, Fiber, Layer, Option, Ref, type Scope } from "effect"
+import { Effect, Fiber, Layer, Option, Ref, Result, type Scope } from "effect"
 import assert from "node:assert"
 import { pbkdf2, pbkdf2Sync } from "node:crypto"
 import { existsSync } from "node:fs"
@@ -30,7 +30,7 @@ const checkLater = async () => {
   await after(10)
   overdraw()
 }
-const thenWait = (program: Program) => Effect.zipRight(program, Effect.sleep(100))
+const thenWait = (program: Program) => Effect.andThen(program, Effect.sleep(100))
 const inActor = (handler: () => void) =>
   Effect.gen(function*() {
     const behavior = Actor.make("A", { messages: [Tick], initial: () => 0 }).on({ Tick: (n) => (handler(), n) })
@@ -61,21 +61,21 @@ const pair = (options: Nodes.Options = {}) =>
 
 describe("a failed assertion", () => {
   it.each(Object.entries<Program>({
-    "a fiber": Effect.fork(check),
-    "node:assert": Effect.forkDaemon(Effect.sync(() => assert.fail("overdrawn"))),
-    "the error of a fiber": Effect.fork(Effect.try(overdraw)),
+    "a fiber": Effect.forkChild(check),
+    "node:assert": Effect.forkDetach(Effect.sync(() => assert.fail("overdrawn"))),
+    "the error of a fiber": Effect.forkChild(Effect.try(overdraw)),
     "an actor": inActor(overdraw),
-    "a finalizer": Effect.fork(Effect.ensuring(Effect.never, check)),
+    "a finalizer": Effect.forkChild(Effect.ensuring(Effect.never, check)),
     "the loser of a race": Effect.race(check, Effect.sleep(1)),
-    "a log": Effect.catchAllCause(check, (cause) => Effect.logError("failed", cause)),
+    "a log": Effect.catchCause(check, (cause) => Effect.logError("failed", cause)),
     "another runtime": Effect.sync(() => Effect.runFork(check)),
     "a promise": Effect.sync(() => void Promise.resolve().then(overdraw)),
     "a promise that has timed out": Effect.timeoutOption(Effect.promise(checkLater), 5),
     "tryPromise that has timed out": Effect.timeoutOption(Effect.tryPromise(checkLater), 5),
     "the loser of Promise.race": Effect.promise(() => Promise.race([after(1), checkLater()])),
     "a microtask": Effect.sync(() => queueMicrotask(overdraw)),
-    "a forked eventually": Effect.fork(Nodes.eventually(check, { within: 10 })),
-    "a forked caller": Effect.flatMap(start(), (a) => Effect.fork(a.run(check))),
+    "a forked eventually": Effect.forkChild(Nodes.eventually(check, { within: 10 })),
+    "a forked caller": Effect.flatMap(start(), (a) => Effect.forkChild(a.run(check))),
     "a node that allows defects": start({ allowsDefect: () => true }, Layer.effectDiscard(check)),
     "the Effect of onEvent": start({ onEvent: () => check })
   }))("fails the run from %s", async (_, program) => {
@@ -99,7 +99,7 @@ describe("a failed assertion", () => {
   })
 
   it("belongs to the fiber that joins and catches it", async () => {
-    const joined = Effect.flatMap(Effect.fork(Effect.withSpan(Effect.timeout(check, 5), "span")), Fiber.join)
+    const joined = Effect.flatMap(Effect.forkChild(Effect.withSpan(Effect.timeout(check, 5), "span")), Fiber.join)
     for (const seed of seedsTo(5)) {
       await simulate(Effect.exit(Effect.all([joined, Effect.sleep(1)], { concurrency: 2 })), seed)
     }
@@ -108,7 +108,7 @@ describe("a failed assertion", () => {
 
 it("eventually takes no failed or uncomputed value for a success", async () => {
   const outcomeOf = (value: unknown) => failureOf(Nodes.eventually(Effect.succeed(value), { within: 10 }))
-  for (const value of [Either.left(1), Effect.fail(1), Effect.succeed(false)]) {
+  for (const value of [Result.fail(1), Effect.fail(1), Effect.succeed(false)]) {
     expect(await outcomeOf(value)).toContain("no success")
   }
   for (const value of [check, pair(), Effect.sleep(1)]) expect(await outcomeOf(value)).toContain("use flatMap")
@@ -126,7 +126,7 @@ it("a search fails if the delay of a link has hidden orders", async () => {
 })
 
 it("a crowded instant does not skip to a distant timeout", async () => {
-  expect(await failureOf(Effect.timeout(Effect.repeatN(Effect.yieldNow(), 3_000), "1 second"))).toBe("passed")
+  expect(await failureOf(Effect.timeout(Effect.repeat(Effect.yieldNow, { times: 3_000 }), "1 second"))).toBe("passed")
 })
 
 describe("a run escapes", { concurrent: false }, () => {
@@ -213,7 +213,7 @@ describe("a search that passes", { concurrent: false }, () => {
     const printedFor = (result: () => unknown) => printedBy(Deterministic.check(Effect.sync(result), { seeds: 1 }))
     const fiber = Effect.runFork(Effect.void)
     for (
-      const result of [fiber, Option.none(), Either.left(1), Effect.runSync(Ref.make(1))]
+      const result of [fiber, Option.none(), Result.fail(1), Effect.runSync(Ref.make(1))]
     ) {
       expect(await printedFor(() => result)).toBe("")
     }

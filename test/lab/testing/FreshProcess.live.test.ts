@@ -1,6 +1,6 @@
 /** A simulation cannot wait for code to load. Only a new process with the built package shows whether it has to. */
 import process from "node:process"
-import { edition } from "synod/edition/Schemas"
+import { edition } from "synod/network/codec/tree/Schemas"
 import { expect, it } from "vitest"
 import { buildFirst, run } from "../../cli/support.js"
 

@@ -42,7 +42,11 @@ it("the last user of the globals restores the original functions", () => {
 })
 
 it("a default that reads the clock is no constant on virtual time either, and finding that out takes no time", async () => {
-  const withDefault = (value: () => number) => Schema.optionalWith(Schema.Int, { default: value })
+  const withDefault = (value: () => number) =>
+    Schema.Int.pipe(
+      Schema.withDecodingDefaultType(Effect.sync(value)),
+      Schema.withConstructorDefault(Effect.sync(value))
+    )
   const program = Effect.sync(() => {
     const before = Date.now()
     const { type } = SchemaChange.describe(Schema.Struct({ a: withDefault(() => 7), b: withDefault(() => Date.now()) }))

@@ -8,7 +8,7 @@ const statusAfter = (fault: "kill" | "kill-all" | "stop", command: "pause" | "re
   simulate(Effect.gen(function*() {
     const cluster = yield* Nodes.make()
     const node = yield* cluster.start("a", Layer.empty)
-    const nemesis = yield* Effect.fork(cluster.nemesis({ duration: 500, interval: 50, faults: [fault] }))
+    const nemesis = yield* Effect.forkChild(cluster.nemesis({ duration: 500, interval: 50, faults: [fault] }))
     while ((yield* nemesis.poll)._tag === "None") {
       // in one step, or the nemesis could restart the node in between
       yield* Effect.sync(() => {

@@ -1,4 +1,4 @@
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Latch } from "effect"
 import * as Deterministic from "synod/lab/testing/Deterministic"
 import { expect, it } from "vitest"
 import { scaled } from "../../scale.js"
@@ -6,7 +6,10 @@ import { scaled } from "../../scale.js"
 const both = <A>(branch: Effect.Effect<A>) => Effect.all([branch, branch], { concurrency: 2 })
 
 const interrupted = (effect: Effect.Effect<unknown>) =>
-  Effect.flatMap(Effect.fork(effect), (fiber) => Effect.flatMap(Effect.fork(Fiber.interrupt(fiber)), Fiber.join))
+  Effect.flatMap(
+    Effect.forkChild(effect),
+    (fiber) => Effect.flatMap(Effect.forkChild(Fiber.interrupt(fiber)), Fiber.join)
+  )
 
 it.each<Deterministic.Schedule>([{}, { strategy: "pct" }, { stall: { chance: 0.2, upTo: 5 } }])(
   "a concurrent Effect.all ends whenever it is interrupted, under %o",
@@ -18,17 +21,17 @@ it.each<Deterministic.Schedule>([{}, { strategy: "pct" }, { stall: { chance: 0.2
 )
 
 const wakingAnother = Effect.gen(function*() {
-  const latch = yield* Effect.makeLatch()
-  yield* Effect.fork(latch.await)
-  yield* Effect.zipRight(Effect.sleep(1), latch.open)
-  for (let i = 0; i < 20; i++) yield* Effect.yieldNow()
+  const latch = yield* Latch.make()
+  yield* Effect.forkChild(latch.await)
+  yield* Effect.andThen(Effect.sleep(1), latch.open)
+  for (let i = 0; i < 20; i++) yield* Effect.yieldNow
 })
 
 it.each([
   ["a race", Effect.forever(Effect.raceFirst(Effect.never, Effect.void)), 0],
   ["a fiber that has opened a latch", wakingAnother, 1]
 ])("%s ends whenever it is interrupted", async (_, effect, delay) => {
-  const once = Effect.flatMap(Effect.fork(effect), (fiber) => Effect.delay(Fiber.interrupt(fiber), delay))
+  const once = Effect.flatMap(Effect.forkChild(effect), (fiber) => Effect.delay(Fiber.interrupt(fiber), delay))
   const program = Effect.replicateEffect(delay === 0 ? interrupted(effect) : once, 20)
   const seeds = scaled(30)
   expect(await Effect.runPromise(Deterministic.check(program, { seeds }))).toBe(seeds)

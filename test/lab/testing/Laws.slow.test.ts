@@ -90,7 +90,7 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
               seen.push(item)
               return count + 1
             }
-            return item.n % 3 === 0 ? Effect.map(Effect.yieldNow(), end) : end()
+            return item.n % 3 === 0 ? Effect.map(Effect.yieldNow, end) : end()
           },
           Count: (count) => Actor.reply(count, count)
         }),
@@ -115,12 +115,12 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
     local(Effect.gen(function*() {
       const seen: Array<number> = []
       const worker = yield* ActorSystem.spawn(
-        Actor.make("worker", { messages: [Item, Count], initial: () => Effect.as(Effect.yieldNow(), 0) }).on({
+        Actor.make("worker", { messages: [Item, Count], initial: () => Effect.as(Effect.yieldNow, 0) }).on({
           Item: (handled, { n }) => {
             if (n % 5 === 1) return boom()
-            if (n % 5 === 2) return Effect.andThen(Effect.yieldNow(), Effect.sync(boom))
+            if (n % 5 === 2) return Effect.andThen(Effect.yieldNow, Effect.sync(boom))
             seen.push(n)
-            return n % 5 === 3 ? Effect.as(Effect.yieldNow(), handled + 1) : handled + 1
+            return n % 5 === 3 ? Effect.as(Effect.yieldNow, handled + 1) : handled + 1
           },
           Count: (handled) => Actor.reply(handled, handled)
         }),
@@ -186,7 +186,7 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
       for (const [elapsed, exit] of answers) {
         expect(Duration.toMillis(elapsed)).toBeLessThanOrEqual(1_000)
         if (Exit.isSuccess(exit)) continue
-        const failure = Option.getOrThrow(Cause.failureOption(exit.cause))
+        const failure = Option.getOrThrow(Cause.findErrorOption(exit.cause))
         expect(["declared", "ActorTerminated", "AskTimeout", "MailboxFull"]).toContain(
           typeof failure === "string" ? failure : failure._tag
         )
@@ -224,7 +224,7 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
         Actor.make("target", { messages: [Item, Boom], initial: () => 0 }).on({
           Item: (count, { n }) => {
             seen.push(n)
-            return n % 3 === 0 ? Effect.as(Effect.yieldNow(), count + 1) : count + 1
+            return n % 3 === 0 ? Effect.as(Effect.yieldNow, count + 1) : count + 1
           },
           Boom: boom
         }),
@@ -254,7 +254,7 @@ describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
     Effect.gen(function*() {
       const { control, decorated } = yield* FaultInjection.make(yield* memory())
       const [here, there] = [yield* system(decorated, a), yield* system(decorated, b)]
-      const at = (most: number) => Random.nextIntBetween(0, most)
+      const at = (most: number) => Random.nextIntBetween(0, most, { halfOpen: true })
       const [cut, lasts, stops] = [yield* at(2_000), yield* at(8_000), yield* at(9_000)]
       const target = yield* here.spawn(counter(), { shutdown: 0 })
       const far = sent(target, there)

@@ -9,13 +9,13 @@ const Payment = Schema.Struct({ payee: Schema.String, amount: Schema.Int, isUrge
 type Payment = typeof Payment.Type
 
 /** A naive protocol: a node believes each payment that it receives. */
-class Till extends Context.Tag("Till")<Till, {
+class Till extends Context.Service<Till, {
   readonly endpoint: Network.Endpoint<Payment>
   readonly received: Array<Payment & { readonly from: string }>
-}>() {}
+}>()("Till") {}
 
 const till = (name: string, onPayment: (payment: Payment) => void = () => {}) =>
-  Layer.scoped(
+  Layer.effect(
     Till,
     Effect.gen(function*() {
       const received: Till["Type"]["received"] = []
@@ -188,7 +188,7 @@ describe("a twin", () => {
       expect(yield* Effect.forEach([nodes.a, twin], reaches)).toEqual([["a", "b", "c"], ["a", "d"]])
 
       yield* cluster.heal
-      yield* Effect.forEach([nodes.a, twin], (node) => Effect.zipRight(node.restart(), node.run(Effect.void)))
+      yield* Effect.forEach([nodes.a, twin], (node) => Effect.andThen(node.restart(), node.run(Effect.void)))
       expect(yield* whoHearsWhom({ ...nodes, twin })).toEqual(split)
       yield* twin.kill
       expect(yield* whoHearsWhom(nodes)).toEqual({ a: "b c d", b: "a c d", c: "a b d", d: "a b c" })
@@ -239,7 +239,7 @@ describe("a twin", () => {
       const append = (byte: number) =>
         Effect.scoped(Effect.gen(function*() {
           const journal = yield* (yield* Storage.Storage).open({ node: a.name, cluster: "test" })
-          yield* Effect.async<void>((resume) =>
+          yield* Effect.callback<void>((resume) =>
             void journal.unsafeAppend([Uint8Array.of(byte)], () => resume(Effect.void))
           )
           return journal.recovered.frames.map(([part]) => part![0])
@@ -318,7 +318,7 @@ describe("the nemesis", () => {
 })
 
 describe("a refusal", () => {
-  const refusalOf = (use: (nodes: Effect.Effect.Success<ReturnType<typeof start>>) => Effect.Effect<unknown>) =>
+  const refusalOf = (use: (nodes: Effect.Success<ReturnType<typeof start>>) => Effect.Effect<unknown>) =>
     failureOf(Effect.flatMap(start(), use))
 
   it("names what is wrong with an argument", async () => {

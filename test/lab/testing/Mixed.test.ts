@@ -4,7 +4,7 @@ import { Deferred, Effect, Exit, Layer, Schema, type Scope } from "effect"
 import { createHash } from "node:crypto"
 import { Actor, ActorRef, ActorSystem, Codec, Network, Storage } from "synod"
 import * as NodeId from "synod/core/NodeId"
-import { edition } from "synod/edition/Schemas"
+import { edition } from "synod/network/codec/tree/Schemas"
 import { ActorTest, Deterministic, Nodes } from "synod/testing"
 import { seedsTo } from "../../scale.js"
 import { type Program, textbook } from "./textbook.js"
@@ -156,7 +156,7 @@ describe("the strategy mixed", () => {
   const ticks = (cluster: Nodes.Cluster, receive?: (sentAt: number) => void) =>
     Effect.gen(function*() {
       const a = yield* cluster.start("a", Layer.empty)
-      const b = yield* cluster.start("b", Layer.scopedDiscard(join("b", receive)))
+      const b = yield* cluster.start("b", Layer.effectDiscard(join("b", receive)))
       yield* b.run(Effect.void)
       const send = Effect.flatMap(join("a"), (endpoint) =>
         Effect.replicateEffect(
@@ -266,7 +266,7 @@ describe("a search that passes", () => {
     const program = Effect.gen(function*() {
       const cluster = yield* Nodes.make()
       const a = yield* cluster.start("a", Layer.empty)
-      const b = yield* cluster.start("b", Layer.scopedDiscard(join("b")))
+      const b = yield* cluster.start("b", Layer.effectDiscard(join("b")))
       yield* b.run(Effect.void)
       yield* faulty(cluster, a, b)
       yield* Effect.sleep(100)

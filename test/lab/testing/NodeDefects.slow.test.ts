@@ -1,4 +1,4 @@
-import { Cause, Context, Effect, Exit, Fiber, FiberSet, Layer, Logger, LogLevel, Schema, type Scope } from "effect"
+import { Cause, Context, Effect, Exit, Fiber, FiberSet, Layer, References, Schema, type Scope } from "effect"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
@@ -23,22 +23,25 @@ const broken = (): never => {
 const die = Effect.sync(broken)
 const Crashing = Actor.make("Crashing", { messages: [Tick], initial: () => 0 }).on({ Tick: broken })
 const crash = Effect.flatMap(ActorSystem.spawn(Crashing), (actor) => ActorRef.tell(actor, new Tick()))
-const inActor = Layer.provide(Layer.scopedDiscard(crash), ActorSystem.layerLocal())
+const inActor = Layer.provide(Layer.effectDiscard(crash), ActorSystem.layerLocal())
 
 const places = {
-  "a scoped fiber": Layer.scopedDiscard(Effect.forkScoped(Effect.delay(die, 3))),
-  "a daemon": Layer.effectDiscard(Effect.forkDaemon(Effect.withSpan(die, "audit"))),
+  "a scoped fiber": Layer.effectDiscard(Effect.forkScoped(Effect.delay(die, 3))),
+  "a daemon": Layer.effectDiscard(Effect.forkDetach(Effect.withSpan(die, "audit"))),
   "the default runtime": Layer.effectDiscard(Effect.sync(() => Effect.runFork(Effect.delay(die, 3)))),
-  "a FiberSet": Layer.scopedDiscard(Effect.flatMap(FiberSet.make(), (set) => FiberSet.run(set, die))),
+  "a FiberSet": Layer.effectDiscard(Effect.flatMap(FiberSet.make(), (set) => FiberSet.run(set, die))),
   "the loser of a race": Layer.effectDiscard(Effect.race(die, Effect.sleep(1))),
   "an interrupted fiber": Layer.effectDiscard(
-    Effect.flatMap(Effect.fork(Effect.ensuring(Effect.never, die)), (fiber) => Effect.delay(Fiber.interrupt(fiber), 1))
+    Effect.flatMap(
+      Effect.forkChild(Effect.ensuring(Effect.never, die)),
+      (fiber) => Effect.delay(Fiber.interrupt(fiber), 1)
+    )
   ),
   "the layer": Layer.effectDiscard(die),
-  "a finalizer": Layer.scopedDiscard(Effect.addFinalizer(() => die)),
+  "a finalizer": Layer.effectDiscard(Effect.addFinalizer(() => die)),
   "an actor": inActor,
-  "an actor without a log": Layer.provide(inActor, Logger.minimumLogLevel(LogLevel.None)),
-  "a receiver": Layer.scopedDiscard(Effect.gen(function*() {
+  "an actor without a log": Layer.provide(inActor, Layer.succeed(References.MinimumLogLevel, "None")),
+  "a receiver": Layer.effectDiscard(Effect.gen(function*() {
     const endpoint = yield* (yield* Network).join({ node, codec: Codec.fromSchema(Schema.Int), receive: broken })
     endpoint.send(node, 1)
   })),
@@ -49,7 +52,7 @@ const places = {
 const careless = (layer: Layer.Layer<never, unknown, Network>, options: Nodes.Options, hasClient: boolean) =>
   Effect.gen(function*() {
     const a = yield* (yield* Nodes.make(options)).start("a", layer)
-    if (hasClient) yield* Effect.fork(Effect.ignore(a.run(Effect.never)))
+    if (hasClient) yield* Effect.forkChild(Effect.ignore(a.run(Effect.never)))
     yield* Effect.delay(Effect.exit(a.stop), 10)
   })
 
@@ -84,8 +87,8 @@ describe("a defect inside a node", () => {
   })
 
   it("is expected if it is the failure of a disk that the test has broken", async () => {
-    class Log extends Context.Tag("Log")<Log, Journal>() {}
-    const log = Layer.scoped(Log, Effect.flatMap(Storage, ({ open }) => open({ node, cluster: "test" })))
+    class Log extends Context.Service<Log, Journal>()("Log") {}
+    const log = Layer.effect(Log, Effect.flatMap(Storage, ({ open }) => open({ node, cluster: "test" })))
     const onBrokenDisk = (work: Effect.Effect<unknown, never, Log>) =>
       Effect.gen(function*() {
         const a = yield* (yield* Nodes.make()).start("a", log)
@@ -99,12 +102,14 @@ describe("a defect inside a node", () => {
   })
 
   it("includes a failed layer that the test never sees, and a stop by the nemesis that hangs", async () => {
-    expect(await failureOf(careless(Layer.fail("no port"), {}, false))).toMatch(/layer has failed.*no port/)
-    await simulate(careless(Layer.fail("no port"), {}, true))
+    expect(await failureOf(careless(Layer.effectDiscard(Effect.fail("no port")), {}, false))).toMatch(
+      /layer has failed.*no port/
+    )
+    await simulate(careless(Layer.effectDiscard(Effect.fail("no port")), {}, true))
     const stopped = (finalizer: Effect.Effect<void>) =>
       Effect.gen(function*() {
         const cluster = yield* Nodes.make()
-        yield* cluster.start("a", Layer.scopedDiscard(Effect.addFinalizer(() => finalizer)))
+        yield* cluster.start("a", Layer.effectDiscard(Effect.addFinalizer(() => finalizer)))
         yield* cluster.nemesis({ duration: 4_000, faults: ["stop"] })
       })
     expect(await failureOf(stopped(Effect.never))).toContain("it does not stop")
@@ -113,7 +118,7 @@ describe("a defect inside a node", () => {
 })
 
 it("a defect in a fiber of the test fails the run, whatever a cluster allows", async () => {
-  const program = Effect.all([Nodes.make({ allowsDefect: () => true }), Effect.fork(die), Effect.sleep(1)])
+  const program = Effect.all([Nodes.make({ allowsDefect: () => true }), Effect.forkChild(die), Effect.sleep(1)])
   expect(await failureOf(program)).toContain("nobody has joined it: money is lost")
 })
 
@@ -122,16 +127,18 @@ describe("a failure names", () => {
     Effect.flatMap(Effect.flatMap(Nodes.make(), (cluster) => cluster.start("a", Layer.empty)), use)
 
   it("a pause, a sleep and an inner error", async () => {
-    expect(await failureOf(withNode((a) => Effect.zipRight(a.pause, a.run(Effect.void))))).toContain("node a is paused")
-    const leak = withNode((a) => Effect.zipRight(a.run(Effect.forkDaemon(Effect.sleep(100))), Effect.delay(a.stop, 1)))
+    expect(await failureOf(withNode((a) => Effect.andThen(a.pause, a.run(Effect.void))))).toContain("node a is paused")
+    const leak = withNode((a) => Effect.andThen(a.run(Effect.forkDetach(Effect.sleep(100))), Effect.delay(a.stop, 1)))
     expect((await simulate(leak)).fibers).toEqual([expect.stringContaining("the end of a sleep")])
-    const layer = Layer.fail(new Error("cannot start", { cause: Cause.fail(new Error("no port")) }))
-    const start = withNode((a) => Effect.zipRight(a.restart({ layer }), Effect.flip(a.run(Effect.void))))
+    const layer = Layer.effectDiscard(
+      Effect.fail(new Error("cannot start", { cause: Cause.fail(new Error("no port")) }))
+    )
+    const start = withNode((a) => Effect.andThen(a.restart({ layer }), Effect.flip(a.run(Effect.void))))
     expect((await simulate(start)).message).toBe("node a failed to start: cannot start: no port")
   })
 
   it("a real timer", async () => {
-    const wait = Effect.async<void>((resume) => void realSetTimeout(() => resume(Effect.void), 1))
+    const wait = Effect.callback<void>((resume) => void realSetTimeout(() => resume(Effect.void), 1))
     expect(await failureOf(withNode((a) => a.run(Effect.timeout(wait, 5_000))))).toContain("a real timer")
   })
 

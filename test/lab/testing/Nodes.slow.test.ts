@@ -16,11 +16,11 @@ class Tick extends Actor.Message("Tick") {}
 
 /** A program that calls `seen` again and again, in every way in which code can continue later. */
 const busy = (seen: (way: string) => void) =>
-  Layer.scopedDiscard(Effect.gen(function*() {
+  Layer.effectDiscard(Effect.gen(function*() {
     const repeat = (way: string) => Effect.forever(Effect.delay(Effect.sync(() => seen(way)), 3))
     yield* Effect.addFinalizer(() => Effect.sync(() => seen("finalizer")))
     yield* Effect.forkScoped(repeat("fiber"))
-    yield* Effect.forkDaemon(repeat("daemon"))
+    yield* Effect.forkDetach(repeat("daemon"))
     Effect.runFork(repeat("default runtime"))
     setInterval(() => seen("interval"), 2)
     const chain = () => setTimeout(() => queueMicrotask(() => setImmediate(() => (seen("chain"), chain()))), 1)
@@ -39,14 +39,14 @@ const busy = (seen: (way: string) => void) =>
 
 const ways = ["actor", "chain", "daemon", "default runtime", "fiber", "interval", "promise"]
 
-class Log extends Context.Tag("Log")<Log, Journal>() {}
-const log = Layer.scoped(Log, Effect.flatMap(Storage, ({ open }) => open({ node: NodeId.make("a"), cluster: "test" })))
+class Log extends Context.Service<Log, Journal>()("Log") {}
+const log = Layer.effect(Log, Effect.flatMap(Storage, ({ open }) => open({ node: NodeId.make("a"), cluster: "test" })))
 const append = (n: number) => Effect.flatMap(Log, (journal) => journal.append([Uint8Array.of(n)]))
 const recovered = Effect.map(Log, (journal) => journal.recovered.frames.map((frame) => frame[0]![0]))
 
-class Port extends Context.Tag("Port")<Port, Endpoint<number>>() {}
+class Port extends Context.Service<Port, Endpoint<number>>()("Port") {}
 const port = (name: string, receive: (n: number) => void) =>
-  Layer.scoped(
+  Layer.effect(
     Port,
     Effect.flatMap(
       Network,
@@ -115,13 +115,13 @@ describe("a process", () => {
       const cluster = yield* Nodes.make()
       const a = yield* cluster.start("a", Layer.empty)
       for (const [end, reason] of [[a.kill, "killed"], [a.stop, "stopped"]] as const) {
-        const call = yield* Effect.fork(Effect.flip(a.run(Effect.never)))
+        const call = yield* Effect.forkChild(Effect.flip(a.run(Effect.never)))
         yield* Effect.delay(end, 1)
         expect(yield* Fiber.join(call)).toMatchObject({ _tag: "NodeDown", node: "a", reason })
         expect(yield* Effect.flip(a.run(Effect.void))).toMatchObject({ reason })
         yield* a.restart()
       }
-      yield* a.restart({ layer: Layer.fail("no port") })
+      yield* a.restart({ layer: Layer.effectDiscard(Effect.fail("no port")) })
       expect((yield* Effect.flip(a.run(Effect.void))).message).toBe("node a failed to start: no port")
     })))
 
@@ -133,10 +133,10 @@ describe("a process", () => {
           let ended = 0
           const call = a.run(Effect.delay(Effect.sync(() => ended++), 5))
           const interrupted = Effect.flatMap(
-            Effect.fork(call),
-            (fiber) => Effect.zipRight(Effect.yieldNow(), Fiber.interrupt(fiber))
+            Effect.forkChild(call),
+            (fiber) => Effect.andThen(Effect.yieldNow, Fiber.interrupt(fiber))
           )
-          yield* a.run(Effect.replicateEffect(Effect.race(Effect.sleep(100), Effect.yieldNow()), 10))
+          yield* a.run(Effect.replicateEffect(Effect.race(Effect.sleep(100), Effect.yieldNow), 10))
           yield* Effect.replicateEffect(interrupted, 20)
           yield* Effect.sleep(10)
           expect([ended, yield* a.stop]).toEqual([0, { fibers: [], timers: [] }])
@@ -150,11 +150,11 @@ describe("a process", () => {
     simulate(Effect.gen(function*() {
       const a = yield* (yield* Nodes.make()).start("a", Layer.empty)
       let released = 0
-      const acquire = Effect.zipRight(
+      const acquire = Effect.andThen(
         Effect.forkScoped(Effect.never),
         Effect.addFinalizer(() => Effect.sync(() => released++))
       )
-      yield* Effect.scoped(Effect.zipRight(a.run(acquire), a.restart()))
+      yield* Effect.scoped(Effect.andThen(a.run(acquire), a.restart()))
       yield* a.run(acquire)
       expect([released, yield* a.stop, released]).toEqual([0, { fibers: [], timers: [] }, 1])
     })))
@@ -162,14 +162,14 @@ describe("a process", () => {
   it("can be killed in a stop that hangs, and by itself", () =>
     simulate(Effect.gen(function*() {
       const cluster = yield* Nodes.make()
-      const a = yield* cluster.start("a", Layer.scopedDiscard(Effect.addFinalizer(() => Effect.never)))
+      const a = yield* cluster.start("a", Layer.effectDiscard(Effect.addFinalizer(() => Effect.never)))
       yield* Effect.sleep(1)
-      const stop = yield* Effect.fork(a.stop)
+      const stop = yield* Effect.forkChild(a.stop)
       expect(yield* Effect.delay(a.status, 100)).toBe("stopping")
       yield* a.restart()
       yield* Fiber.join(stop)
       let hasContinued = false
-      yield* Effect.flip(a.run(Effect.zipRight(a.kill, Effect.sync(() => hasContinued = true))))
+      yield* Effect.flip(a.run(Effect.andThen(a.kill, Effect.sync(() => hasContinued = true))))
       expect(hasContinued).toBe(false)
     })))
 
@@ -180,7 +180,7 @@ describe("a process", () => {
       Effect.flatMap(
         Nodes.make(),
         (cluster) =>
-          Effect.zipRight(cluster.start("a", Layer.effectDiscard(Effect.forkDaemon(Effect.never))), Effect.sleep(1))
+          Effect.andThen(cluster.start("a", Layer.effectDiscard(Effect.forkDetach(Effect.never))), Effect.sleep(1))
       )
     )
     await new Promise(setImmediate)
@@ -192,7 +192,7 @@ describe("a process", () => {
       const cluster = yield* Nodes.make()
       const a = yield* cluster.start("a", Layer.empty)
       const read = Effect.map(Clock.currentTimeMillis, (now) => [now, Date.now(), performance.now()])
-      const sleeper = yield* Effect.fork(a.run(Effect.zipRight(Effect.sleep(300), read)))
+      const sleeper = yield* Effect.forkChild(a.run(Effect.andThen(Effect.sleep(300), read)))
       yield* Effect.sleep(100)
       yield* a.skew({ offsetMillis: 5_000, rate: 2 })
       expect(yield* Fiber.join(sleeper)).toEqual([5_300, 5_300, 300])
@@ -207,7 +207,7 @@ describe("a process", () => {
   it("has the status of the last command", () =>
     simulate(Effect.gen(function*() {
       const a = yield* (yield* Nodes.make()).start("a", Layer.empty)
-      const after = (command: Effect.Effect<unknown>) => Effect.zipRight(command, a.status)
+      const after = (command: Effect.Effect<unknown>) => Effect.andThen(command, a.status)
       expect(yield* Effect.forEach([a.stop, a.kill, a.stop], after)).toEqual(["stopped", "killed", "stopped"])
     })))
 })
@@ -265,7 +265,7 @@ describe("a link", () => {
       const { a, b, cluster, exchange, got } = yield* pair
       yield* cluster.slow(a, b, 100)
       yield* exchange(1)
-      yield* Effect.zipRight(cluster.cut(a, b, { oneWay: true }), cluster.heal)
+      yield* Effect.andThen(cluster.cut(a, b, { oneWay: true }), cluster.heal)
       yield* exchange(2)
       expect(got).toEqual({ a: [1, 2], b: [2] })
     })))

@@ -65,7 +65,7 @@ describe("a defect", () => {
       crashing(bug, Supervision.restart({ backoff })),
       "the actor /faulty has crashed"
     ],
-    ["a forked fiber", Effect.zipRight(Effect.fork(Effect.sync(bug)), Effect.sleep(1)), "nobody has joined it"],
+    ["a forked fiber", Effect.andThen(Effect.forkChild(Effect.sync(bug)), Effect.sleep(1)), "nobody has joined it"],
     ["a node", inNode(crashing(bug)), "node a at"]
   ])("in %s fails each kind of test, unless the test allows it", async (_, program, source) => {
     const failures = [await failureOf(program), await checked(program), await verdictOf(Systematic.explore(program))]
@@ -102,7 +102,7 @@ describe("a defect", () => {
       )
     expect(await checked(crashed((crash) => crash))).toBe("passed")
     expect(await checked(inNode(crashed((crash) => crash)))).toBe("passed")
-    expect(await checked(inNode(crashed(Effect.fork)))).toContain("on purpose")
+    expect(await checked(inNode(crashed(Effect.forkChild)))).toContain("on purpose")
     expect(await checked(crashed((crash) => Effect.sync(() => Effect.runSync(crash))))).toContain("on purpose")
   })
 })

@@ -10,7 +10,7 @@ const hour = 3_600_000
 
 const waiting = Effect.gen(function*() {
   const probe = yield* ActorTest.probe([Ring])
-  yield* Effect.fork(Effect.delay(ActorRef.tell(probe.ref, new Ring()), "30 hours"))
+  yield* Effect.forkChild(Effect.delay(ActorRef.tell(probe.ref, new Ring()), "30 hours"))
   yield* probe.expectNone("24 hours")
   expect(Math.floor((yield* Clock.currentTimeMillis) / hour)).toBe(24)
   yield* probe.expect("Ring", "24 hours")

@@ -1,19 +1,19 @@
 /** A run does not depend on what the process has done before it. */
-import { Effect, Hash } from "effect"
+import { Effect, Fiber, Hash } from "effect"
 import * as Deterministic from "synod/lab/testing/Deterministic"
 import { expect, it } from "vitest"
-import * as Fibers from "../../../src/edition/Fibers.js"
+import * as Microtask from "../../../src/fibers/Microtask.js"
 
 const twice = async <A>(program: Effect.Effect<A>) => {
   const run = () => Effect.runPromise(Effect.flatMap(Deterministic.run(program, { seed: 1 }), ({ exit }) => exit))
   return [await run(), await run()]
 }
 
-const fiberId = Effect.sync(() => Fibers.idOf(Fibers.current()!))
+const fiberId = Effect.sync(() => Fiber.getCurrent()!.id)
 
 it("the fibers of each run have the same ids, and those outside go on counting", async () => {
   const before = Effect.runSync(fiberId)
-  const [first, second] = await twice(Effect.flatten(Effect.flatMap(Effect.fork(fiberId), Fibers.exitOf)))
+  const [first, second] = await twice(Effect.flatten(Effect.flatMap(Effect.forkChild(fiberId), Microtask.awaitFiber)))
   expect(second).toBe(first)
   expect(Effect.runSync(fiberId) - before).toBeGreaterThan(0)
   expect(Effect.runSync(fiberId) - before).toBeLessThan(100)

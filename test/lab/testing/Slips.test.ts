@@ -83,7 +83,7 @@ describe("a test that checks less than it says does not pass", () => {
     const program = Effect.gen(function*() {
       const cluster = yield* Nodes.make()
       yield* cluster.start("a", Layer.empty)
-      yield* Effect.fork(cluster.nemesis({ duration: 100, faults: ["partition"] }))
+      yield* Effect.forkChild(cluster.nemesis({ duration: 100, faults: ["partition"] }))
       yield* Effect.sleep(200)
     })
     expect(await failureOf(program)).toBe("nemesis: its faults need two nodes")
@@ -125,7 +125,7 @@ describe("plain JavaScript", () => {
   })
 
   it("gets the Random of another runtime from the seed", async () => {
-    const draw = () => Effect.runSync(Effect.all([Random.next, Random.nextIntBetween(0, 1e9)]))
+    const draw = () => Effect.runSync(Effect.all([Random.next, Random.nextIntBetween(0, 1e9, { halfOpen: true })]))
     const first = await simulate(Effect.sync(draw), 1)
     expect(await simulate(Effect.sync(draw), 1)).toEqual(first)
     expect(await simulate(Effect.sync(draw), 2)).not.toEqual(first)
@@ -145,7 +145,7 @@ describe("a report", () => {
 
   it("does not call an error unhandled that the caller of run receives", async () => {
     const handled = Effect.flatMap(oneNode, (node) => Effect.ignore(node.run(Effect.fail("busy"))))
-    expect(await reportOf(Effect.zipRight(handled, Effect.fail("wrong")))).not.toContain("busy")
+    expect(await reportOf(Effect.andThen(handled, Effect.fail("wrong")))).not.toContain("busy")
   })
 
   it("shows no hashes if two runs differ only in their results", async () => {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { expect, it, onTestFinished } from "vitest"
-import { packages } from "../../edition/repository.js"
+import { packages } from "../../repository.js"
 
 const root = fileURLToPath(new URL("../../../", import.meta.url))
 

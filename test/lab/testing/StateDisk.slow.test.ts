@@ -46,7 +46,7 @@ it.live("a crash may lose a commit that is not synced, and may keep it", () =>
     expect(outcomes).toEqual(new Set(["written", undefined]))
   }))
 
-it.scopedLive("open readers are counted", () =>
+it.live("open readers are counted", () =>
   Effect.gen(function*() {
     const disk = new StateDisk(Choice.random(1))
     const { copy, data } = yield* open(disk)

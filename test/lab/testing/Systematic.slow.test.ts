@@ -108,7 +108,7 @@ describe("a systematic search", () => {
       const node = (name: string, ids: ReadonlyArray<string>) =>
         cluster.start(
           name,
-          Layer.scopedDiscard(Effect.gen(function*() {
+          Layer.effectDiscard(Effect.gen(function*() {
             const receive = (_: string, id: string) => void (order += `${id} `)
             const { send } = yield* (yield* Network.Network).join({
               node: NodeId.make(name),
@@ -128,7 +128,7 @@ describe("a systematic search", () => {
 
   it("refuses a program that keeps state between runs", async () => {
     let runs = 0
-    const program = Effect.zipRight(Effect.suspend(() => Effect.sleep(runs++)), gathering([1, 1], new Set(), "fibers"))
+    const program = Effect.andThen(Effect.suspend(() => Effect.sleep(runs++)), gathering([1, 1], new Set(), "fibers"))
     expect(await Effect.runPromise(Effect.flip(Systematic.explore(program)))).toMatchObject({ _tag: "NonDeterminism" })
   })
 })

@@ -37,11 +37,11 @@ const permutations = "abc acb bac bca cab cba"
 
 /** Each of three fibers sends after `wait`. All of them wait before `release` runs. */
 const woken = (wait: Effect.Effect<unknown>, release: Effect.Effect<unknown>, { tell }: Senders) =>
-  together(...names.map((name) => Effect.zipRight(wait, tell(name))), Effect.delay(release, 1))
+  together(...names.map((name) => Effect.andThen(wait, tell(name))), Effect.delay(release, 1))
 
 /** Two branches that send, and then wait until they are interrupted. */
 const hanging = (tell: Senders["tell"]) =>
-  [Effect.zipRight(tell("a"), Effect.never), Effect.zipRight(tell("b"), Effect.never)] as const
+  [Effect.andThen(tell("a"), Effect.never), Effect.andThen(tell("b"), Effect.never)] as const
 
 const withChildren = (fork: typeof Own.forkAtOnce): Program => ({ tell }) =>
   Effect.gen(function*() {
@@ -78,8 +78,8 @@ const programs: ReadonlyArray<readonly [name: string, lines: string, orders: num
     ({ tell }) =>
       Effect.flatMap(Own.makeDeferred<void>(), (gate) =>
         together(
-          Effect.zipRight(Own.awaitDeferred(gate), tell("a")),
-          Effect.delay(Effect.zipRight(Own.succeed(gate, undefined), tell("b")), 1)
+          Effect.andThen(Own.awaitDeferred(gate), tell("a")),
+          Effect.delay(Effect.andThen(Own.succeed(gate, undefined), tell("b")), 1)
         ))
   ],
   [
@@ -121,8 +121,8 @@ const programs: ReadonlyArray<readonly [name: string, lines: string, orders: num
     ({ ask }) =>
       Effect.flatMap(Own.makeDeferred<void>(), (gate) =>
         together(
-          Effect.zipRight(Own.succeed(gate, undefined), ask("b")),
-          Effect.zipRight(Own.awaitDeferred(gate), ask("a"))
+          Effect.andThen(Own.succeed(gate, undefined), ask("b")),
+          Effect.andThen(Own.awaitDeferred(gate), ask("a"))
         ))
   ],
   [

@@ -72,9 +72,9 @@ describe("DurableActorTest", () => {
         .on({ Mail: () => Effect.as(Deferred.await(gate), 1) })
       return run(Wallet, "a", { others: [Log, Slow] }, (a) =>
         Effect.gen(function*() {
-          const open = yield* Effect.fork(transaction([fromBToA(1)[1], part(Slow, "s", new Mail())]))
+          const open = yield* Effect.forkChild(transaction([fromBToA(1)[1], part(Slow, "s", new Mail())]))
           expect(yield* a.published).toEqual([])
-          yield* Effect.zipRight(Deferred.succeed(gate, undefined), Fiber.join(open))
+          yield* Effect.andThen(Deferred.succeed(gate, undefined), Fiber.join(open))
           expect(yield* a.published).toEqual([1])
         }))
     }))
@@ -85,7 +85,7 @@ describe("the story of a simulation", () => {
   const storyOf = async (end: "commit" | "abort" | "hang", { isChain = false, restarts = isChain } = {}) => {
     const program = Effect.scoped(Effect.gen(function*() {
       const [begun, restarted] = [yield* Deferred.make(), yield* Deferred.make()]
-      const decide = Effect.zipRight(Deferred.succeed(begun, undefined), Deferred.await(restarted))
+      const decide = Effect.andThen(Deferred.succeed(begun, undefined), Deferred.await(restarted))
       const Judge = DurableActor.make("Judge", {
         messages: [Add],
         state: Schema.Int,
@@ -93,7 +93,7 @@ describe("the story of a simulation", () => {
         hot: () => true
       })
         .on({
-          Add: () => Effect.zipRight(decide, end === "commit" ? Effect.succeed(Actor.reply(0, 1)) : new NotEnough())
+          Add: () => Effect.andThen(decide, end === "commit" ? Effect.succeed(Actor.reply(0, 1)) : new NotEnough())
         })
       const types = [Wallet, Judge, Log.on({ Note: (count) => count + 1 })]
       const store = { ...yield* makeMemory({ node: "n", network: {}, partitions: 1 }), takesForeignWrites: undefined }
@@ -104,7 +104,7 @@ describe("the story of a simulation", () => {
       const n = isChain
         ? yield* (yield* Nodes.make()).start("n", Layer.provide(DurableActors.layer(types), earlier))
         : (yield* TestCluster.make(ActorNode.layer(types, { partitions: 1 }), { nodes: ["n"] })).nodes.n
-      yield* Effect.fork(Effect.ignore(n.run(transaction([fromBToA(1)[1], part(Judge, "j", new Add({ by: 0 }))]))))
+      yield* Effect.forkChild(Effect.ignore(n.run(transaction([fromBToA(1)[1], part(Judge, "j", new Add({ by: 0 }))]))))
       yield* Deferred.await(begun)
       if (restarts) yield* Effect.all([n.kill, Deferred.succeed(restarted, undefined), n.restart()])
       else if (end !== "hang") yield* Deferred.succeed(restarted, undefined)

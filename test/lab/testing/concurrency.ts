@@ -1,7 +1,12 @@
-/** What an application calls. On Effect 4 the adapters would give each fiber a task, and hide what a search must cover. */
-export { await as awaitDeferred, make as makeDeferred, succeed } from "effect/Deferred"
-export { fork, fork as forkAtOnce, makeLatch, makeSemaphore } from "effect/Effect"
-export { join } from "effect/Fiber"
-export { offerAll, take, unbounded as makeQueue } from "effect/Queue"
+import * as Effect from "effect/Effect"
 
-export const startsAtOnce = false
+export { await as awaitDeferred, make as makeDeferred, succeed } from "effect/Deferred"
+export { forkChild as fork } from "effect/Effect"
+export { join } from "effect/Fiber"
+export { make as makeLatch } from "effect/Latch"
+export { offerAll, take, unbounded as makeQueue } from "effect/Queue"
+export { make as makeSemaphore } from "effect/Semaphore"
+
+export const forkAtOnce = <A, E>(effect: Effect.Effect<A, E>) => Effect.forkChild(effect, { startImmediately: true })
+
+export const startsAtOnce = true

@@ -1,6 +1,7 @@
 /** Small programs with one bug each, which a run in the usual order never shows. */
 import * as Effect from "effect/Effect"
 import * as Ref from "effect/Ref"
+import * as Semaphore from "effect/Semaphore"
 
 /** Reads and then writes. The second reader can come in between. */
 export const lostUpdate = Effect.gen(function*() {
@@ -29,9 +30,9 @@ export const lostUpdateLogged = Effect.gen(function*() {
 
 /** Two fibers take two locks in opposite orders. */
 export const crossedLocks = Effect.gen(function*() {
-  const left = yield* Effect.makeSemaphore(1)
-  const right = yield* Effect.makeSemaphore(1)
-  const both = (first: Effect.Semaphore, second: Effect.Semaphore) =>
+  const left = yield* Semaphore.make(1)
+  const right = yield* Semaphore.make(1)
+  const both = (first: Semaphore.Semaphore, second: Semaphore.Semaphore) =>
     first.withPermits(1)(second.withPermits(1)(Effect.void))
   yield* Effect.all([
     Effect.withSpan(both(left, right), "leftFirst"),
@@ -63,7 +64,7 @@ export const staggered = Effect.gen(function*() {
     Effect.gen(function*() {
       yield* Effect.sleep(delay)
       if (isTaken) return
-      yield* Effect.yieldNow()
+      yield* Effect.yieldNow
       isTaken = true
       inside++
       yield* Effect.sleep(10)

@@ -137,7 +137,7 @@ const shipSurely = (node: string, parcel: number) => Effect.orDie(Effect.retry(s
 
 const withDepot = (node: string, nodes: ReadonlyArray<string>, behavior: ReturnType<typeof depot>) =>
   Layer.provideMerge(
-    Layer.scopedDiscard(
+    Layer.effectDiscard(
       Effect.flatMap(
         ActorSystem.spawn(behavior, { drain: "dead-letter" }),
         (ref) => Receptionist.register(keyAt(node), ref)

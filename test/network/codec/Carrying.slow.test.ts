@@ -1,4 +1,4 @@
-import { Chunk, Either, HashMap, Option, Schema } from "effect"
+import { Chunk, Effect, HashMap, Option, Result, Schema } from "effect"
 import { Choice, Codec, SchemaChange } from "synod"
 import { sideOf } from "synod/network/codec/description/composition"
 import { describeSide, readSide } from "synod/network/codec/description/description"
@@ -8,6 +8,7 @@ import { Carrier } from "synod/network/codec/values/carrying"
 import { jsonOf } from "synod/network/codec/values/json"
 import { mark } from "synod/network/codec/values/origins"
 import { expect, test } from "vitest"
+import * as OldSchema from "../../old/Schema.js"
 import { scaled } from "../../scale.js"
 import { chunkOf, hashMapOf, optionOf } from "./containers.js"
 
@@ -32,7 +33,10 @@ const generator = (choice) => {
       )
     })
     const secret = hasDefault
-      ? Schema.optionalWith(Schema.String, { default: () => "" })
+      ? Schema.String.pipe(
+        Schema.withDecodingDefaultType(Effect.succeed("")),
+        Schema.withConstructorDefault(Effect.succeed(""))
+      )
       : Schema.optional(Schema.String)
     return {
       full: Schema.Struct({ [name]: secret, ...known("full") }),
@@ -52,17 +56,17 @@ const generator = (choice) => {
     (d) => around(any(d), chunkOf, (v) => Chunk.fromIterable(several(v))),
     (d) => around(struct(d), Schema.NullOr, (v) => below(3) === 0 ? null : v()),
     (d) => around(any(d), optionOf, (v) => below(3) === 0 ? Option.none() : Option.some(v())),
-    (d) => around(any(d), (of) => Schema.Tuple(of, Schema.Int, of), (v) => [v(), below(2), v()]),
+    (d) => around(any(d), (of) => Schema.Tuple([of, Schema.Int, of]), (v) => [v(), below(2), v()]),
     (d) =>
       around(
         any(d),
-        (value) => Schema.Record({ key: Schema.String, value }),
+        (value) => Schema.Record(Schema.String, value),
         (v) => Object.fromEntries(several(() => [`k${below(3)}`, v()]))
       ),
     (d) =>
       around(
         any(d),
-        (value) => Schema.ReadonlyMapFromSelf({ key: Schema.Int, value }),
+        (value) => OldSchema.ReadonlyMapFromSelf({ key: Schema.Int, value }),
         (v) => new Map(several(() => [below(3), v()]))
       ),
     (d) =>
@@ -73,7 +77,7 @@ const generator = (choice) => {
       ),
     (d) => {
       const members = [struct(d, "A"), struct(d, "B")]
-      const union = (side) => Schema.Union(members[0][side], members[1][side])
+      const union = (side) => Schema.Union([members[0][side], members[1][side]])
       return { full: union("full"), short: union("short"), value: () => members[below(2)].value() }
     }
   ]
@@ -101,9 +105,9 @@ test("a change keeps each unknown value or reports its loss, and no change keeps
     const { full, short, value } = generator(Choice.random(seed))
     const [wide, own] = [Codec.fromSchema(full), Codec.fromSchema(short)]
     const description = SchemaChange.describe(wide)
-    const written = Either.getOrThrow(readSide(description))
+    const written = Result.getOrThrow(readSide(description))
     const carrier = new Carrier(written, sideOf(own), findingsOf(relateSides(written, sideOf(own))))
-    const read = (from, codec, bytes) => Either.getOrThrow(SchemaChange.decoder(from, codec))(new Codec.Reader(bytes))
+    const read = (from, codec, bytes) => Result.getOrThrow(SchemaChange.decoder(from, codec))(new Codec.Reader(bytes))
     const shortened = (bytes) => Codec.encodeSync(own, read(description, own, bytes))
     const [stored, other] = [Codec.encodeSync(wide, value()), Codec.encodeSync(wide, value())]
     const before = secretsIn(jsonOf(written.node, stored))

@@ -1,11 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as Arbitrary from "effect/Arbitrary"
+import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
-import * as FastCheck from "effect/FastCheck"
 import * as Schema from "effect/Schema"
+import * as FastCheck from "fast-check"
 import * as Codec from "../../../src/network/Codec.js"
 import type { Field } from "../../../src/network/codec/schema/recordCodec.js"
 import * as RecordCodec from "../../../src/network/codec/schema/recordCodec.js"
+import * as OldArbitrary from "../../old/Arbitrary.js"
+import * as OldSchema from "../../old/Schema.js"
 import { scaled, sized } from "../../scale.js"
 
 class Put extends Schema.TaggedClass<Put>()("Put", { key: Schema.String, value: Schema.Number }) {}
@@ -14,7 +16,7 @@ class Point extends Schema.Class<Point>("Point")({ x: Schema.Int, at: Schema.Dat
 class Line extends Schema.Class<Line>("Line")({ from: Point, others: Schema.Array(Point) }) {}
 class Folder extends Schema.Class<Folder>("Folder")({
   name: Schema.String,
-  folders: Schema.Array(Schema.suspend((): Schema.Schema<Folder> => Schema.typeSchema(Folder)))
+  folders: Schema.Array(Schema.suspend((): Schema.Codec<Folder> => Schema.toType(Folder)))
 }) {}
 interface Tree {
   readonly value: number
@@ -22,7 +24,7 @@ interface Tree {
 }
 const Tree = Schema.Struct({
   value: Schema.Int,
-  children: Schema.Array(Schema.suspend((): Schema.Schema<Tree> => Tree))
+  children: Schema.Array(Schema.suspend((): Schema.Codec<Tree> => Tree))
 })
 enum Colour {
   Red,
@@ -30,49 +32,60 @@ enum Colour {
 }
 
 const AppendEntries = Schema.TaggedStruct("AppendEntries", {
-  term: Schema.NonNegativeInt,
+  term: Schema.Natural,
   prev: Schema.Int,
-  entries: Schema.Array(Schema.Struct({ term: Schema.Int, command: Schema.Uint8ArrayFromSelf }))
+  entries: Schema.Array(Schema.Struct({ term: Schema.Int, command: Schema.Uint8Array }))
 })
 
-const cases: Record<string, Schema.Schema.AnyNoContext> = {
+const cases: Record<string, Schema.Codec<unknown, unknown>> = {
   string: Schema.String,
   number: Schema.Number,
   int: Schema.Int,
   boolean: Schema.Boolean,
-  bigint: Schema.BigIntFromSelf,
-  bytes: Schema.Uint8ArrayFromSelf,
-  literals: Schema.Literal("a", 1, null, true, 3n),
-  enums: Schema.Enums(Colour),
-  "template literal": Schema.TemplateLiteral("a", Schema.Number),
+  bigint: Schema.BigInt,
+  bytes: Schema.Uint8Array,
+  literals: OldSchema.Literal("a", 1, null, true, 3n),
+  enums: Schema.Enum(Colour),
+  "template literal": Schema.TemplateLiteral(["a", Schema.Number]),
   "optional fields": Schema.Struct({
     a: Schema.optional(Schema.String),
-    b: Schema.optionalWith(Schema.Int, { exact: true }),
+    b: Schema.optionalKey(Schema.Int),
     c: Schema.NullOr(Schema.Boolean)
   }),
-  "optional with a default": Schema.Struct({ a: Schema.optionalWith(Schema.Int, { default: () => 7 }) }),
-  "optional as Option": Schema.Struct({ a: Schema.optionalWith(Schema.String, { as: "Option" }) }),
+  "optional with a default": Schema.Struct({
+    a: Schema.Int.pipe(
+      Schema.withDecodingDefaultType(Effect.succeed(7)),
+      Schema.withConstructorDefault(Effect.succeed(7))
+    )
+  }),
+  "optional as Option": Schema.Struct({ a: Schema.OptionFromOptional(Schema.String) }),
   option: Schema.Option(Schema.DateFromString),
-  either: Schema.Either({ left: Schema.String, right: Schema.Int }),
-  map: Schema.ReadonlyMap({ key: Schema.String, value: Schema.Int }),
-  set: Schema.ReadonlySet(Schema.Literal("x", "y")),
-  record: Schema.Record({ key: Schema.String, value: Schema.Int }),
-  "struct with a record": Schema.Struct(
+  either: Schema.Result(Schema.Int, Schema.String),
+  map: Schema.ReadonlyMap(Schema.String, Schema.Int),
+  set: Schema.ReadonlySet(Schema.Literals(["x", "y"])),
+  record: Schema.Record(Schema.String, Schema.Int),
+  "struct with a record": OldSchema.Struct(
     { a: Schema.Int },
-    Schema.Record({ key: Schema.TemplateLiteral("k", Schema.String), value: Schema.Int })
+    Schema.Record(Schema.TemplateLiteral(["k", Schema.String]), Schema.Int)
   ),
-  tuple: Schema.Tuple(Schema.String, Schema.optionalElement(Schema.Int)),
-  "tuple with rest": Schema.Tuple([Schema.String], Schema.Boolean, Schema.Int),
+  tuple: Schema.Tuple([Schema.String, Schema.optionalKey(Schema.Int)]),
+  "tuple with rest": Schema.TupleWithRest(Schema.Tuple([Schema.String]), [Schema.Boolean, Schema.Int]),
   "list of nothing": Schema.Array(Schema.Literal("only")),
-  "tagged union": Schema.Union(Put, Get, AppendEntries),
-  "tagged members, also of a union within, and plain ones": Schema.Union(
+  "tagged union": Schema.Union([Put, Get, AppendEntries]),
+  "tagged members, also of a union within, and plain ones": Schema.Union([
     Schema.Null,
-    Schema.Union(Put, Get),
+    Schema.Union([Put, Get]),
     AppendEntries,
-    Schema.BigIntFromSelf,
+    Schema.BigInt,
     Schema.Undefined
-  ),
-  "untagged union": Schema.Union(Schema.Int, Schema.Number, Schema.String, Schema.Array(Schema.Int), Schema.Undefined),
+  ]),
+  "untagged union": Schema.Union([
+    Schema.Int,
+    Schema.Number,
+    Schema.String,
+    Schema.Array(Schema.Int),
+    Schema.Undefined
+  ]),
   class: Point,
   "class within a class": Line,
   "class within itself": Folder,
@@ -80,8 +93,11 @@ const cases: Record<string, Schema.Schema.AnyNoContext> = {
   "transformation at a leaf": Schema.Struct({ n: Schema.NumberFromString, t: Schema.Trim }),
   "a declaration that is a leaf": Schema.Duration,
   "a declaration of a collection": Schema.Chunk(Schema.Int),
-  unknown: Schema.Struct({ any: Schema.JsonNumber, more: Schema.parseJson(Schema.Struct({ a: Schema.Int })) }),
-  refinement: Schema.Struct({ name: Schema.NonEmptyString, port: Schema.Int.pipe(Schema.between(0, 65_535)) }),
+  unknown: Schema.Struct({ any: Schema.Finite, more: Schema.fromJsonString(Schema.Struct({ a: Schema.Int })) }),
+  refinement: Schema.Struct({
+    name: Schema.NonEmptyString,
+    port: Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 65_535 })))
+  }),
   branded: Schema.String.pipe(Schema.brand("NodeId"))
 }
 
@@ -97,7 +113,7 @@ describe("Codec.fromSchema", () => {
     it(`decodes each encoded value: ${name}`, () => {
       FastCheck.assert(
         FastCheck.property(
-          Arbitrary.make(schema),
+          OldArbitrary.make(schema),
           (value) => same(Codec.decodeSync(codec, Codec.encodeSync(codec, value)), value)
         ),
         { numRuns: scaled(25, 60), seed: 1 }
@@ -121,7 +137,7 @@ describe("Codec.fromSchema", () => {
 
     it(`every proper prefix and every flipped bit is handled: ${name}`, () => {
       const is = Schema.is(schema)
-      for (const value of FastCheck.sample(Arbitrary.make(schema), { numRuns: 2, seed: 3 })) {
+      for (const value of FastCheck.sample(OldArbitrary.make(schema), { numRuns: 2, seed: 3 })) {
         const bytes = Codec.encodeSync(codec, value)
         for (let bit = 0; bit < Math.min(bytes.length, sized(40, 200)) * 8; bit++) {
           const damaged = bytes.slice()
@@ -182,7 +198,7 @@ describe("Codec.fromSchema", () => {
   })
 
   it("a record from the network cannot change a prototype", () => {
-    const codec = Codec.fromSchema(Schema.Record({ key: Schema.String, value: Schema.Unknown }))
+    const codec = Codec.fromSchema(Schema.Record(Schema.String, Schema.Unknown))
     const evil: Record<string, unknown> = JSON.parse("{\"__proto__\": {\"admin\": true}}")
     const decoded = Codec.decodeSync(codec, Codec.encodeSync(codec, evil))
     assert.strictEqual(Object.getPrototypeOf(decoded), Object.prototype)
@@ -190,7 +206,7 @@ describe("Codec.fromSchema", () => {
   })
 
   it("a value of a class is decoded as an instance of the class", () => {
-    const codec = Codec.fromSchema(Schema.Union(Put, Get))
+    const codec = Codec.fromSchema(Schema.Union([Put, Get]))
     assert.instanceOf(Codec.decodeSync(codec, Codec.encodeSync(codec, new Put({ key: "a", value: 1 }))), Put)
   })
 
@@ -265,7 +281,7 @@ describe("recordCodec", () => {
 
 describe("Reader", () => {
   it("copies decoded bytes from any kind of array, so that they remain valid after their frame and do not overlap", () => {
-    const codec = Codec.fromSchema(Schema.Uint8ArrayFromSelf)
+    const codec = Codec.fromSchema(Schema.Uint8Array)
     const sizes = [0, 1, 64, 65, 100, 2_048, 2_049, 5_000, ...Array.from({ length: 200 }, (_, i) => 65 + i)]
     const decoded = sizes.map((size, i) => {
       const frame = Buffer.from(Codec.encodeSync(codec, new Uint8Array(size).fill(i)))

@@ -9,6 +9,7 @@ import * as Prng from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
 import { conform, misfitIn } from "../../../src/network/codec/conformance/conformance.js"
 import { Misfit, nothing, Walk } from "../../../src/network/codec/conformance/Walk.js"
+import * as OldSchema from "../../old/Schema.js"
 import { scaled, sized } from "../../scale.js"
 import { keys, kindOf, observed } from "./values.js"
 
@@ -67,7 +68,7 @@ describe("conformance", () => {
 
   it("law: the work follows the change, and not the size", () => {
     let visits = 0
-    const Counted = Schema.Number.pipe(Schema.filter(() => ++visits > 0))
+    const Counted = Schema.Number.pipe(Schema.check(Schema.makeFilter(() => ++visits > 0)))
     const Item = Schema.Struct({ count: Counted })
     const entries = Array.from({ length: 2_000 }, (_, i) => [`k${i}`, { count: i }] as const)
     const one = { count: -1 }
@@ -82,9 +83,9 @@ describe("conformance", () => {
       visitsOf(items, list, () => [one, ...list]),
       visitsOf(items, list, () => [...list.slice(1), one]),
       visitsOf(items, list, () => [one, ...list.slice(500)]),
-      visitsOf(Codec.fromSchema(Schema.ReadonlyMap(pairs)), new Map(entries), (all) => new Map(all).set("k7", one)),
-      visitsOf(Codec.fromSchema(Schema.Record(pairs)), Object.fromEntries(entries), (all) => ({ ...all, k7: one })),
-      visitsOf(Codec.fromSchema(Schema.HashMap(pairs)), HashMap.fromIterable(entries), HashMap.set("k7", one)),
+      visitsOf(Codec.fromSchema(OldSchema.ReadonlyMap(pairs)), new Map(entries), (all) => new Map(all).set("k7", one)),
+      visitsOf(Codec.fromSchema(OldSchema.Record(pairs)), Object.fromEntries(entries), (all) => ({ ...all, k7: one })),
+      visitsOf(Codec.fromSchema(OldSchema.HashMap(pairs)), HashMap.fromIterable(entries), HashMap.set("k7", one)),
       visitsOf(Codec.persistentMap(Codec.fromSchema(Item)), PersistentMap.from(entries), (all) => all.set("k7", one))
     ]).toEqual([1, 1, 1, 1, 1, 1, 1])
   })
@@ -92,7 +93,7 @@ describe("conformance", () => {
   it("a change of a HashMap is found without an iteration", () => {
     const before = HashMap.fromIterable(Array.from({ length: 500 }, (_, i) => [`k${i}`, i] as const))
     const after = Object.assign(HashMap.set(before, "new", "text" as never), { [Symbol.iterator]: undefined })
-    const codec = Codec.fromSchema(Schema.HashMap({ key: Schema.String, value: Schema.Number }))
+    const codec = Codec.fromSchema(Schema.HashMap(Schema.String, Schema.Number))
     expect(misfitIn(codec, after, before)).toBe("state.new: expected a number, found a string")
   })
 
@@ -115,8 +116,8 @@ describe("conformance", () => {
   })
 
   it("a codec that belongs to no machine refuses to encode what breaks a filter in a union or a collection", () => {
-    expect(() => Codec.encodeSync(Codec.fromSchema(Schema.NullOr(Schema.NonNegativeInt)), -1)).toThrow(Codec.CodecError)
-    expect(() => Codec.encodeSync(Codec.fromSchema(Schema.HashSet(Schema.NonNegativeInt)), HashSet.make(-1)))
+    expect(() => Codec.encodeSync(Codec.fromSchema(Schema.NullOr(Schema.Natural)), -1)).toThrow(Codec.CodecError)
+    expect(() => Codec.encodeSync(Codec.fromSchema(Schema.HashSet(Schema.Natural)), HashSet.make(-1)))
       .toThrow(Codec.CodecError)
   })
 })

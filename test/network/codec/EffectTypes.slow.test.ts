@@ -4,83 +4,86 @@ import {
   BigDecimal,
   Cause,
   Chunk,
-  Data,
   DateTime,
   Duration,
-  Either,
+  Effect,
   Equal,
   Exit,
-  FiberId,
   HashMap,
   HashSet,
-  List,
   Option,
   Order,
   Redacted,
+  Result,
   Schema as S,
   SortedSet
 } from "effect"
-import { edition } from "../../../src/edition/Schemas.js"
 import * as Codec from "../../../src/network/Codec.js"
+import { edition } from "../../../src/network/codec/tree/Schemas.js"
 import * as SchemaChange from "../../../src/network/SchemaChange.js"
+import * as OldFiberId from "../../old/FiberId.js"
+import * as OldList from "../../old/List.js"
+import * as OldSchema from "../../old/Schema.js"
 
 /** Effect 4 has no SortedSet. */
 const hasSortedSet = edition === 3
 
-const utc = DateTime.unsafeMake("2024-01-01T00:00:00Z")
-const zoned = DateTime.unsafeMakeZoned(0, { timeZone: "Europe/London" })
+const utc = DateTime.makeUnsafe("2024-01-01T00:00:00Z")
+const zoned = DateTime.makeZonedUnsafe(0, { timeZone: "Europe/London" })
 const second = Duration.seconds(1)
-const price = BigDecimal.unsafeFromString("1.23")
-const exit = { failure: S.String, success: S.Duration, defect: S.Defect }
+const price = BigDecimal.fromStringUnsafe("1.23")
+const exit = { failure: S.String, success: S.Duration, defect: S.Defect() }
 
 /** A Schema and some values. Each is tested alone, in a struct with a default, in a class, and in containers. */
-const types: Record<string, readonly [S.Schema.AnyNoContext, ...ReadonlyArray<unknown>]> = {
+const types: Record<string, readonly [S.Codec<unknown, unknown>, ...ReadonlyArray<unknown>]> = {
   Duration: [S.Duration, second, Duration.infinity, Duration.nanos(5n)],
   DurationFromMillis: [S.DurationFromMillis, second],
-  DurationFromSelf: [S.DurationFromSelf.pipe(S.lessThanDuration("5 seconds")), second],
+  DurationFromSelf: [OldSchema.DurationFromSelf.pipe(OldSchema.lessThanDuration("5 seconds")), second],
   DateTimeUtc: [S.DateTimeUtc, utc],
   DateTimeUtcFromDate: [S.DateTimeUtcFromDate, utc],
-  DateTimeUtcFromNumber: [S.DateTimeUtcFromNumber, utc],
+  DateTimeUtcFromNumber: [S.DateTimeUtcFromMillis, utc],
   DateTimeZoned: [S.DateTimeZoned, zoned],
-  TimeZone: [S.TimeZone, DateTime.zoneMakeOffset(3_600_000), DateTime.zoneUnsafeMakeNamed("Europe/London")],
-  BigDecimal: [S.BigDecimal, price, BigDecimal.unsafeFromString("-1e40")],
+  TimeZone: [S.TimeZone, DateTime.zoneMakeOffset(3_600_000), DateTime.zoneMakeNamedUnsafe("Europe/London")],
+  BigDecimal: [S.BigDecimal, price, BigDecimal.fromStringUnsafe("-1e40")],
   URL: [S.URL, new URL("http://localhost/")],
   Redacted: [S.Redacted(S.Duration), Redacted.make(second)],
   Chunk: [S.Chunk(S.Duration), Chunk.make(second), Chunk.empty()],
-  List: [S.List(S.NumberFromString), List.make(1, 2)],
+  List: [OldSchema.List(S.NumberFromString), OldList.make(1, 2)],
   HashSet: [S.HashSet(S.Duration), HashSet.make(second)],
-  HashMap: [S.HashMap({ key: S.String, value: S.DateTimeUtc }), HashMap.make(["a", utc])],
-  ...hasSortedSet && { SortedSet: [S.SortedSet(S.Int, Order.number), SortedSet.fromIterable([2, 1], Order.number)] },
-  Map: [S.Map({ key: S.String, value: S.Duration }), new Map([["a", second]])],
-  Set: [S.Set(S.BigDecimal), new Set([price])],
-  Data: [S.Data(S.Struct({ at: S.DateTimeUtc })), Data.struct({ at: utc })],
+  HashMap: [S.HashMap(S.String, S.DateTimeUtc), HashMap.make(["a", utc])],
+  ...hasSortedSet && { SortedSet: [S.SortedSet(S.Int, Order.Number), SortedSet.fromIterable([2, 1], Order.Number)] },
+  Map: [S.ReadonlyMap(S.String, S.Duration), new Map([["a", second]])],
+  Set: [S.ReadonlySet(S.BigDecimal), new Set([price])],
+  Data: [OldSchema.Data(S.Struct({ at: S.DateTimeUtc })), { at: utc }],
   Option: [S.Option(S.Duration), Option.some(second), Option.none()],
   OptionFromNullOr: [S.OptionFromNullOr(S.Duration), Option.some(second), Option.none()],
-  Either: [S.Either({ left: S.BigDecimal, right: S.Duration }), Either.left(price), Either.right(second)],
-  Exit: [S.Exit(exit), Exit.succeed(second), Exit.fail("no"), Exit.die("bug"), Exit.interrupt(FiberId.none)],
+  Either: [S.Result(S.Duration, S.BigDecimal), Result.fail(price), Result.succeed(second)],
+  Exit: [OldSchema.Exit(exit), Exit.succeed(second), Exit.fail("no"), Exit.die("bug"), Exit.interrupt(undefined)],
   Cause: [
-    S.Cause({ error: S.String, defect: S.Defect }),
+    OldSchema.Cause({ error: S.String, defect: S.Defect() }),
     Cause.empty,
-    Cause.parallel(Cause.fail("a"), Cause.sequential(Cause.die("b"), Cause.interrupt(FiberId.make(1, 2))))
+    Cause.combine(Cause.fail("a"), Cause.combine(Cause.die("b"), Cause.interrupt(OldFiberId.make(1, 2))))
   ],
   Symbol: [S.Symbol, Symbol.for("a")],
-  "entries named by symbols": [S.Record({ key: S.SymbolFromSelf, value: S.Duration }), { [Symbol.for("a")]: second }],
-  "entries named by a brand": [S.Record({ key: S.String.pipe(S.brand("Id")), value: S.Duration }), { a: second }]
+  "entries named by symbols": [S.Record(S.Symbol, S.Duration), { [Symbol.for("a")]: second }],
+  "entries named by a brand": [S.Record(S.String.pipe(S.brand("Id")), S.Duration), { a: second }]
 }
 
 const assertSame = (actual: unknown, expected: unknown): void => {
   if (!Equal.equals(actual, expected)) assert.deepStrictEqual(actual, expected)
 }
 
-const again = <A, I>(schema: S.Schema<A, I>, value: A): A => {
+const again = <A, I>(schema: S.Codec<A, I>, value: A): A => {
   const codec = Codec.fromSchema(schema)
   return Codec.decodeSync(codec, Codec.encodeSync(codec, value))
 }
 
-const partOf = <A extends { readonly part: unknown }, I>(schema: S.Schema<A, I>, value: A): unknown =>
+const partOf = <A extends { readonly part: unknown }, I>(schema: S.Codec<A, I>, value: A): unknown =>
   again(schema, value).part
 
-const note = { note: S.optionalWith(S.String, { default: () => "" }) }
+const note = {
+  note: S.String.pipe(S.withDecodingDefaultType(Effect.succeed("")), S.withConstructorDefault(Effect.succeed("")))
+}
 
 describe("Codec.fromSchema: the data types of Effect", () => {
   for (const [name, [type, ...values]] of Object.entries(types)) {
@@ -90,9 +93,20 @@ describe("Codec.fromSchema: the data types of Effect", () => {
       for (const part of values) {
         assertSame(again(type, part), part)
         assertSame(partOf(S.Struct({ part: type, ...note }), { part, note: "" }), part)
-        assertSame(partOf(S.Struct({ part: S.optionalWith(type, { default: () => part }) }), { part }), part)
+        assertSame(
+          partOf(
+            S.Struct({
+              part: type.pipe(
+                S.withDecodingDefaultType(Effect.sync(() => part)),
+                S.withConstructorDefault(Effect.sync(() => part))
+              )
+            }),
+            { part }
+          ),
+          part
+        )
         const option = Option.some(part)
-        const nullable = S.Struct({ part: S.optionalWith(type, { as: "Option", nullable: true }) })
+        const nullable = S.Struct({ part: OldSchema.optionalWith(type, { as: "Option", nullable: true }) })
         assertSame(partOf(nullable, { part: option }), option)
         const holder = new Holder({ part })
         const outer = new Outer({ inner: holder, all: [holder], note: "" })
@@ -114,7 +128,7 @@ describe("Codec.fromSchema: the data types of Effect", () => {
   }
 
   it("tagged errors with their cause", () => {
-    class Failed extends S.TaggedError<Failed>()("Failed", { why: S.String, cause: S.optional(S.Defect) }) {}
+    class Failed extends S.TaggedError<Failed>()("Failed", { why: S.String, cause: S.optional(S.Defect()) }) {}
     const cause = new TypeError("not a number")
     const read = again(Failed, new Failed({ why: "x", cause }))
     assert.instanceOf(read, Failed)
@@ -127,7 +141,7 @@ describe("Codec.fromSchema: the data types of Effect", () => {
       readonly value: number
       readonly next: Option.Option<Node>
       readonly all: ReadonlyArray<Node>
-      readonly both: Either.Either<Node, Leaf>
+      readonly both: Result.Result<Node, Leaf>
       readonly count: number
     }
     interface Leaf {
@@ -143,30 +157,33 @@ describe("Codec.fromSchema: the data types of Effect", () => {
     }
     interface EncodedLeaf {
       readonly parent: EncodedNode | null
-      readonly since?: S.Schema.Encoded<typeof S.Duration> | undefined
+      readonly since?: S.Codec.Encoded<typeof S.Duration> | undefined
     }
-    const Node: S.Schema<Node, EncodedNode> = S.Struct({
+    const Node: S.Codec<Node, EncodedNode> = S.Struct({
       value: S.Int,
-      next: S.Option(S.suspend((): S.Schema<Node, EncodedNode> => Node)),
-      all: S.Array(S.suspend((): S.Schema<Node, EncodedNode> => Node)),
-      both: S.Either({
-        right: S.suspend((): S.Schema<Node, EncodedNode> => Node),
-        left: S.suspend((): S.Schema<Leaf, EncodedLeaf> => Leaf)
-      }),
-      count: S.optionalWith(S.Int, { default: () => 1 })
+      next: S.Option(S.suspend((): S.Codec<Node, EncodedNode> => Node)),
+      all: S.Array(S.suspend((): S.Codec<Node, EncodedNode> => Node)),
+      both: S.Result(
+        S.suspend((): S.Codec<Node, EncodedNode> => Node),
+        S.suspend((): S.Codec<Leaf, EncodedLeaf> => Leaf)
+      ),
+      count: S.Int.pipe(S.withDecodingDefaultType(Effect.succeed(1)), S.withConstructorDefault(Effect.succeed(1)))
     })
-    const Leaf: S.Schema<Leaf, EncodedLeaf> = S.Struct({
-      parent: S.NullOr(S.suspend((): S.Schema<Node, EncodedNode> => Node)),
-      since: S.optionalWith(S.Duration, { default: () => second })
+    const Leaf: S.Codec<Leaf, EncodedLeaf> = S.Struct({
+      parent: S.NullOr(S.suspend((): S.Codec<Node, EncodedNode> => Node)),
+      since: S.Duration.pipe(
+        S.withDecodingDefaultType(Effect.sync(() => second)),
+        S.withConstructorDefault(Effect.sync(() => second))
+      )
     })
     const end: Node = {
       value: 1,
       next: Option.none(),
       all: [],
-      both: Either.left({ parent: null, since: second }),
+      both: Result.fail({ parent: null, since: second }),
       count: 1
     }
-    const node: Node = { value: 2, next: Option.some(end), all: [end, end], both: Either.right(end), count: 3 }
+    const node: Node = { value: 2, next: Option.some(end), all: [end, end], both: Result.succeed(end), count: 3 }
     assertSame(again(Node, node), node)
     assert.strictEqual(SchemaChange.check(SchemaChange.describe(Node), Node)._tag, "Safe")
   })
@@ -174,10 +191,10 @@ describe("Codec.fromSchema: the data types of Effect", () => {
   it.runIf(hasSortedSet)(
     "a SortedSet without its Schema is never written, so no edit of its elements can lose a field",
     () => {
-      const order = Order.mapInput(Order.number, ({ n }: { readonly n: number }) => n)
+      const order = Order.mapInput(Order.Number, ({ n }: { readonly n: number }) => n)
       const set = S.SortedSetFromSelf(S.Struct({ n: S.Int }), order, order)
       assert.throws(() => again(S.Array(set), [SortedSet.make(order)({ n: 1 })]), "SortedSet without its Schema")
-      const numbers = S.SortedSetFromSelf(S.Int, Order.number, Order.number)
+      const numbers = S.SortedSetFromSelf(S.Int, Order.Number, Order.Number)
       assert.throws(() => Codec.fromSchema(numbers), "a SortedSet without its Schema has no encoding")
     }
   )
@@ -185,7 +202,7 @@ describe("Codec.fromSchema: the data types of Effect", () => {
   it("a type without an encoding is refused when the codec is built, and the error names the part", () => {
     const named = S.Struct({ [Symbol.for("id")]: S.Int })
     assert.throws(() => Codec.fromSchema(named), "the field Symbol(id) has no encoding")
-    const nested = S.Struct({ list: S.Tuple(S.Struct({ pattern: S.instanceOf(RegExp) })) })
+    const nested = S.Struct({ list: S.Tuple([S.Struct({ pattern: S.instanceOf(RegExp) })]) })
     // `instanceOf` of Effect 4 does not tell its class, so only a value shows that it has no encoding
     if (edition === 4) assert.throws(() => again(nested, { list: [{ pattern: /a/ }] }), "RegExp has no encoding")
     else assert.throws(() => Codec.fromSchema(nested), "list[0].pattern: a RegExp has no")

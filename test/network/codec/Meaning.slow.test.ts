@@ -1,6 +1,6 @@
 /** An edit keeps the meaning of each value or refuses it, on both sides of a Schema and within every combinator. */
 import { assert, describe, it } from "@effect/vitest"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Choice from "../../../src/core/Choice.js"
 import { PersistentMap } from "../../../src/core/PersistentMap.js"
@@ -11,7 +11,7 @@ import { isSoak, scaled } from "../../scale.js"
 import { expected, leaves, mayFollow, meaningEdit, plain, unit, wrapped, wrappers } from "./meaningEdits.js"
 import type { Edit } from "./schemaEdits.js"
 
-const { Int, Struct } = Schema
+const { Int } = Schema
 
 const stored = <A, I>(shape: SchemaChange.Shape<A, I>): string => JSON.stringify(SchemaChange.describe(shape))
 
@@ -20,7 +20,7 @@ const released = (text: string): string => JSON.stringify({ ...JSON.parse(text),
 
 /** Returns `undefined` for a value that is refused. */
 const rereading = <A, B>(before: Codec.Codec<A>, after: Codec.Codec<B>) => {
-  const decode = Either.getOrUndefined(SchemaChange.decoder(stored(before), after))
+  const decode = Result.getOrUndefined(SchemaChange.decoder(stored(before), after))
   return (value: A): B | undefined => {
     const bytes = Codec.encodeSync(before, value)
     try {
@@ -77,19 +77,19 @@ describe("a description without details", () => {
       const none = { _tag: "Safe", isSameLayout: true, filled: [], skipped: [], widened: [] }
       assert.deepStrictEqual<unknown>(SchemaChange.check(old, codec), none, name)
       assert.deepStrictEqual<unknown>(SchemaChange.check(codec, old), none, name)
-      assert.strictEqual(Either.getOrThrow(SchemaChange.decoder(old, codec)), codec.decode, name)
+      assert.strictEqual(Result.getOrThrow(SchemaChange.decoder(old, codec)), codec.decode, name)
       assert.isUndefined(translatorOf(codec, shortened(old, 0)), name)
     }
   })
 
   it("does not make the filters in a HashMap look new when another part changes", () => {
-    const stock = Schema.HashMap({ key: Schema.String, value: Schema.NonNegativeInt })
-    const after = Struct({ stock, note: Schema.optional(Schema.String) })
-    assert.strictEqual(SchemaChange.check(released(stored(Struct({ stock }))), after)._tag, "Safe")
+    const stock = Schema.HashMap(Schema.String, Schema.Natural)
+    const after = Schema.Struct({ stock, note: Schema.optional(Schema.String) })
+    assert.strictEqual(SchemaChange.check(released(stored(Schema.Struct({ stock }))), after)._tag, "Safe")
   })
 
   it("is sent in the place of one that is too long", () => {
-    const text = stored(Struct({ delay: unit("Seconds") }))
+    const text = stored(Schema.Struct({ delay: unit("Seconds") }))
     assert.strictEqual(shortened(text, text.length - 1), released(text))
   })
 
@@ -101,15 +101,15 @@ describe("a description without details", () => {
 
 describe("the transformations of Effect", () => {
   it("can replace each other", () => {
-    assert.strictEqual(SchemaChange.check(Schema.DateFromString, Schema.DateFromNumber)._tag, "Safe")
+    assert.strictEqual(SchemaChange.check(Schema.DateFromString, Schema.DateFromMillis)._tag, "Safe")
     assert.strictEqual(SchemaChange.check(Schema.Uint8ArrayFromHex, Schema.Uint8ArrayFromBase64)._tag, "Safe")
     assert.strictEqual(SchemaChange.check(Schema.Number, Schema.NumberFromString)._tag, "Safe")
   })
 })
 
 describe("a combinator", () => {
-  const before = Codec.fromSchema(Struct({ balance: Int, debt: Int }))
-  const after = Codec.fromSchema(Struct({ debt: Int, balance: Int }))
+  const before = Codec.fromSchema(Schema.Struct({ balance: Int, debt: Int }))
+  const after = Codec.fromSchema(Schema.Struct({ debt: Int, balance: Int }))
   const account = { balance: 100, debt: 5 }
   const byHand: Codec.Codec<number> = { encode: (n, writer) => writer.u32(n), decode: (reader) => reader.u32() }
   const pair = <A, B>(a: Codec.Codec<A>, b: Codec.Codec<B>) =>
@@ -122,7 +122,7 @@ describe("a combinator", () => {
 
   it("translates its parts within the annotation of a declaration", () => {
     const holding = (values: typeof before) =>
-      Codec.fromSchema(Struct({
+      Codec.fromSchema(Schema.Struct({
         accounts: Schema.declare((map): map is PersistentMap<typeof account> => map instanceof PersistentMap, {
           identifier: "Accounts",
           [Codec.AnnotationId]: Codec.persistentMap(values)
@@ -133,7 +133,7 @@ describe("a combinator", () => {
   })
 
   it("refuses parts that have changed places, or another number of them", () => {
-    const [a, b] = ["a", "b"].map((name) => Codec.fromSchema(Struct({ [name]: Schema.optional(Int) })))
+    const [a, b] = ["a", "b"].map((name) => Codec.fromSchema(Schema.Struct({ [name]: Schema.optional(Int) })))
     assert.strictEqual(SchemaChange.check(pair(a!, b!), pair(b!, a!))._tag, "Unsafe")
     const one = Codec.combine<typeof account, readonly [typeof account]>([before], (it) => [it], (it) => it)
     assert.strictEqual(SchemaChange.check(pair(before, before), one)._tag, "Unsafe")

@@ -1,12 +1,12 @@
 /** The error for a refused value names the value and the remedy, and shows no secret. */
-import { Either, Redacted, Schema } from "effect"
+import { Redacted, Result, Schema } from "effect"
 import { DurableActor } from "synod"
 import { typeOf } from "synod/durable/actors/internal/schemas/ActorType"
 import * as Codec from "synod/network/Codec"
 import * as SchemaChange from "synod/network/SchemaChange"
 import { expect, it } from "vitest"
 
-const messageOf = (f) => Either.getOrThrow(Either.flip(Either.try(f))).message
+const messageOf = (f) => Result.getOrThrow(Result.flip(Result.try(f))).message
 const bytesOf = (schema, value) => Codec.encodeSync(Codec.fromSchema(schema), value)
 const refusalOfBytes = (schema, bytes) => messageOf(() => Codec.decodeSync(Codec.fromSchema(schema), bytes))
 
@@ -36,7 +36,7 @@ it("a number inside a Redacted is not shown", () => {
     const card = Object.assign(new Card({ pin: 1 }), { pin: 4711.5 })
     return [
       [Schema.Redacted(pin), Redacted.make(4711.5)],
-      [Schema.Redacted(Schema.Struct({ card: Schema.typeSchema(Card) })), Redacted.make({ card })]
+      [Schema.Redacted(Schema.Struct({ card: Schema.toType(Card) })), Redacted.make({ card })]
     ]
   }
   const loose = secretsOf(Schema.Number)
@@ -56,7 +56,7 @@ it("a field that the reader lacks is explained by a later release", () => {
 
 it("a value that a codec refuses is named, with the remedy", () => {
   expect(refusalOfBytes(Schema.Int, bytesOf(Schema.Number, 0.5))).toMatch(/not an Int \(got 0\.5: correct the value/)
-  expect(refusalOfBytes(Schema.TemplateLiteral("id-", Schema.String), bytesOf(Schema.String, "x")))
+  expect(refusalOfBytes(Schema.TemplateLiteral(["id-", Schema.String]), bytesOf(Schema.String, "x")))
     .toMatch(/got a string of length 1: correct the value/)
-  expect(messageOf(() => bytesOf(Schema.Literal("a", "b"), null))).toMatch(/got null: correct the value/)
+  expect(messageOf(() => bytesOf(Schema.Literals(["a", "b"]), null))).toMatch(/got null: correct the value/)
 })

@@ -1,10 +1,10 @@
 /** A wider Schema and the description of a narrower one give the verdict of the narrower Schema. */
 import { describe, expect, it } from "@effect/vitest"
 import * as Chunk from "effect/Chunk"
-import * as Either from "effect/Either"
+import * as Effect from "effect/Effect"
 import * as HashMap from "effect/HashMap"
-import * as List from "effect/List"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Prng from "synod/core/Prng"
@@ -13,45 +13,67 @@ import * as SchemaChange from "synod/network/SchemaChange"
 import { conform, misfitIn } from "../../../src/network/codec/conformance/conformance.js"
 import { Misfit, nothing, Walk } from "../../../src/network/codec/conformance/Walk.js"
 import { compareStates } from "../../../src/services/consensus/internal/replica/upgrade/stateTypes.js"
+import * as OldList from "../../old/List.js"
+import * as OldSchema from "../../old/Schema.js"
 import { sized } from "../../scale.js"
 
-const { Int, Literal, NullOr, String: Text, Struct, TaggedStruct, Tuple, Union, optional } = Schema
+const { Int, NullOr, String: Text, TaggedStruct, optional } = Schema
 
-type Any = Schema.Schema.AnyNoContext
+type Any = Schema.Codec<unknown, unknown>
 
 const described = <A>(codec: Codec.Codec<A>) => JSON.stringify(SchemaChange.describe(codec))
-const record = (key: Any): Any => Schema.Record({ key, value: Int })
+const record = (key: Any): Any => Schema.Record(key, Int)
 const [A, B] = [TaggedStruct("A", { n: Int }), TaggedStruct("B", { n: NullOr(Int) })]
 
 /** The narrow Schema, the wide one, a value of both, and a value of the wide one. */
 const widenings: ReadonlyArray<readonly [Any, Any, unknown, unknown]> = [
   [Int, NullOr(Int), 1, null],
-  [Literal("a", "b"), Literal("c", "b", "a"), "b", "c"],
-  [Literal("a", "b"), Text, "a", "z"],
-  [Schema.Enums({ a: 1, b: 2 }), Schema.Enums({ a: 1, b: 2, c: 3 }), 2, 3],
+  [Schema.Literals(["a", "b"]), Schema.Literals(["c", "b", "a"]), "b", "c"],
+  [Schema.Literals(["a", "b"]), Text, "a", "z"],
+  [Schema.Enum({ a: 1, b: 2 }), Schema.Enum({ a: 1, b: 2, c: 3 }), 2, 3],
   [Int, Schema.Unknown, 1, "text"],
-  [Struct({ a: Int }), Struct({ a: optional(Int) }), { a: 1 }, {}],
-  [Struct({ a: Int }), Struct({ a: Schema.optionalWith(Int, { exact: true }) }), { a: 1 }, {}],
-  [A, Union(B, A), { _tag: "A", n: 1 }, { _tag: "B", n: 1 }],
-  [Union(A, B), Union(TaggedStruct("A", { n: NullOr(Int) }), B), { _tag: "B", n: null }, { _tag: "A", n: null }],
-  [Struct({ mail: Text }), Union(Struct({ phone: Int }), Struct({ mail: Text })), { mail: "" }, { phone: 1 }],
-  [Tuple(Int), Tuple(Int, Schema.optionalElement(Int)), [1], [1, 2]]
+  [Schema.Struct({ a: Int }), Schema.Struct({ a: optional(Int) }), { a: 1 }, {}],
+  [Schema.Struct({ a: Int }), Schema.Struct({ a: Schema.optionalKey(Int) }), { a: 1 }, {}],
+  [A, Schema.Union([B, A]), { _tag: "A", n: 1 }, { _tag: "B", n: 1 }],
+  [
+    Schema.Union([A, B]),
+    Schema.Union([TaggedStruct("A", { n: NullOr(Int) }), B]),
+    { _tag: "B", n: null },
+    { _tag: "A", n: null }
+  ],
+  [
+    Schema.Struct({ mail: Text }),
+    Schema.Union([Schema.Struct({ phone: Int }), Schema.Struct({ mail: Text })]),
+    { mail: "" },
+    { phone: 1 }
+  ],
+  [Schema.Tuple([Int]), Schema.Tuple([Int, Schema.optionalKey(Int)]), [1], [1, 2]]
 ]
 
 /** Where a value may be. A value that is there already makes the change a small one. */
 const places: ReadonlyArray<readonly [(of: Any) => Any, (value: unknown, other: unknown) => unknown]> = [
   [(of) => Schema.Array(of), (value, other) => [other, value]],
-  [(of) => Tuple(Int, of), (value) => [1, value]],
-  [(of) => Struct({ in: of, at: Schema.optionalWith(Int, { default: () => 0 }) }), (value) => ({ in: value, at: 0 })],
-  [(of) => Struct({ in: optional(Struct({ of })) }), (value) => ({ in: { of: value } })],
-  [(of) => Union(TaggedStruct("X", { of }), TaggedStruct("Y", {})), (value) => ({ _tag: "X", of: value })],
-  [(of) => Schema.Record({ key: Text, value: of }), (value, other) => ({ other, value })],
+  [(of) => Schema.Tuple([Int, of]), (value) => [1, value]],
+  [
+    (of) =>
+      Schema.Struct({
+        in: of,
+        at: Int.pipe(
+          Schema.withDecodingDefaultType(Effect.succeed(0)),
+          Schema.withConstructorDefault(Effect.succeed(0))
+        )
+      }),
+    (value) => ({ in: value, at: 0 })
+  ],
+  [(of) => Schema.Struct({ in: optional(Schema.Struct({ of })) }), (value) => ({ in: { of: value } })],
+  [(of) => Schema.Union([TaggedStruct("X", { of }), TaggedStruct("Y", {})]), (value) => ({ _tag: "X", of: value })],
+  [(of) => Schema.Record(Text, of), (value, other) => ({ other, value })],
   [(of) => Schema.Option(of), (value) => Option.some(value)],
-  [(of) => Schema.Either({ left: of, right: Int }), (value) => Either.left(value)],
-  [(of) => Schema.ReadonlyMap({ key: Int, value: of }), (value, other) => new Map([[1, other], [2, value]])],
-  [(of) => Schema.HashMap({ key: Int, value: of }), (value, other) => HashMap.make([1, other], [2, value])],
+  [(of) => Schema.Result(Int, of), (value) => Result.fail(value)],
+  [(of) => Schema.ReadonlyMap(Int, of), (value, other) => new Map([[1, other], [2, value]])],
+  [(of) => Schema.HashMap(Int, of), (value, other) => HashMap.make([1, other], [2, value])],
   [(of) => Schema.Chunk(of), (value, other) => Chunk.make(other, value)],
-  [(of) => Schema.List(of), (value, other) => List.make(value, other)]
+  [(of) => OldSchema.List(of), (value, other) => OldList.make(value, other)]
 ]
 
 /** Whether a replica with the wide codec accepts a state in a batch that has the narrow one. */
@@ -87,10 +109,10 @@ describe("the check against a narrower Schema", () => {
   })
 
   it.each([
-    [Text.pipe(Schema.minLength(2)), "ab", "a"],
-    [Text.pipe(Schema.pattern(/^[a-f]+$/i)), "AB", "x"],
-    [Schema.TemplateLiteral("user.", Text), "user.1", "users"],
-    [Literal("a"), "a", "a"]
+    [Text.pipe(Schema.check(Schema.isMinLength(2))), "ab", "a"],
+    [Text.pipe(Schema.check(Schema.isPattern(/^[a-f]+$/i))), "AB", "x"],
+    [Schema.TemplateLiteral(["user.", Text]), "user.1", "users"],
+    [Schema.Literal("a"), "a", "a"]
   ])("tests the keys of a record: %s", (key, valid, other) => {
     const [old, next] = [
       Codec.fromSchema<unknown, unknown>(record(key)),
@@ -102,15 +124,21 @@ describe("the check against a narrower Schema", () => {
   })
 
   it("ignores filters, and fields that were added, removed or renamed", () => {
-    const old = Codec.fromSchema<unknown, unknown>(Struct({ a: Schema.Positive, gone: Int, n: Int }) as Any)
-    const m = Schema.propertySignature(NullOr(Int)).pipe(Schema.fromKey("n"))
-    const next = Codec.fromSchema<unknown, unknown>(Struct({ a: Schema.Number, m, note: optional(Text) }) as Any)
+    const old = Codec.fromSchema<unknown, unknown>(
+      Schema.Struct({
+        a: Schema.Number.check(Schema.isGreaterThan(0, { identifier: "Positive" })),
+        gone: Int,
+        n: Int
+      }) as Any
+    )
+    const m = OldSchema.propertySignature(NullOr(Int)).pipe(OldSchema.fromKey("n"))
+    const next = Codec.fromSchema<unknown, unknown>(Schema.Struct({ a: Schema.Number, m, note: optional(Text) }) as Any)
     expect([1, null].map((one) => accepts(old, next, { a: -1, m: one, note: "" }, nothing))).toEqual([true, false])
   })
 
   it("visits only the changed values of a PersistentMap in a combination, and follows recursion", () => {
     const codecOf = (n: Any) => {
-      const Link: Any = Struct({ n, next: NullOr(Schema.suspend(() => Link)) })
+      const Link: Any = Schema.Struct({ n, next: NullOr(Schema.suspend(() => Link)) })
       const map = Codec.persistentMap(Codec.fromSchema<unknown, unknown>(Link))
       return Codec.combine([map], ({ all }: { all: PersistentMap<unknown> }) => [all], (all) => ({ all }))
     }

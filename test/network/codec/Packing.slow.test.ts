@@ -1,6 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
 import * as Schema from "effect/Schema"
+import * as FastCheck from "fast-check"
 import * as Canonical from "synod/core/Canonical"
 import { Branch, hashOf } from "synod/core/internal/trie"
 import { difference } from "synod/core/internal/trieDifference"

@@ -1,10 +1,10 @@
 import { assert, describe, expect, it } from "@effect/vitest"
-import * as Arbitrary from "effect/Arbitrary"
 import * as Chunk from "effect/Chunk"
 import * as Duration from "effect/Duration"
-import * as Either from "effect/Either"
-import * as FastCheck from "effect/FastCheck"
+import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import * as FastCheck from "fast-check"
 import * as Choice from "../../../src/core/Choice.js"
 import * as Codec from "../../../src/network/Codec.js"
 import { bytesOf } from "../../../src/network/codec/bytes.js"
@@ -13,19 +13,22 @@ import * as Description from "../../../src/network/codec/description/description
 import { findingsOf } from "../../../src/network/codec/translation/relation.js"
 import { relate } from "../../../src/network/codec/translation/translation.js"
 import * as SchemaChange from "../../../src/network/SchemaChange.js"
+import * as OldArbitrary from "../../old/Arbitrary.js"
+import * as OldEither from "../../old/Either.js"
+import * as OldSchema from "../../old/Schema.js"
 import { scaled, sized } from "../../scale.js"
 import { type Edit, edit, Lost } from "./schemaEdits.js"
 
-const { Array: List, Int, Number, String, Struct, TaggedStruct, Union, optional, optionalWith } = Schema
+const { Array: List, Int, Number, String, TaggedStruct, optional } = Schema
 const amount = { amount: Int }
 const Deposit = TaggedStruct("Deposit", amount)
 const Withdraw = TaggedStruct("Withdraw", amount)
 const Bonus = TaggedStruct("Bonus", amount)
 
 /** Writes with one Schema, stores its description as text, and reads with the other. */
-const rereading = <A, I, B, J>(before: Schema.Schema<A, I>, after: Schema.Schema<B, J>): (value: A) => B => {
+const rereading = <A, I, B, J>(before: Schema.Codec<A, I>, after: Schema.Codec<B, J>): (value: A) => B => {
   const codec = Codec.fromSchema(before)
-  const decode = Either.getOrThrowWith(
+  const decode = Result.getOrThrowWith(
     SchemaChange.decoder(JSON.stringify(SchemaChange.describe(codec)), after),
     (error) => error
   )
@@ -37,17 +40,17 @@ const rereading = <A, I, B, J>(before: Schema.Schema<A, I>, after: Schema.Schema
   }
 }
 
-const reread = <A, I, B, J>(before: Schema.Schema<A, I>, after: Schema.Schema<B, J>, value: A): B =>
+const reread = <A, I, B, J>(before: Schema.Codec<A, I>, after: Schema.Codec<B, J>, value: A): B =>
   rereading(before, after)(value)
 
 /** What a value loses at a node that is known by its description alone. */
-const lossIn = <A, I, B, J>(own: Schema.Schema<A, I>, theirs: Schema.Schema<B, J>) => {
+const lossIn = <A, I, B, J>(own: Schema.Codec<A, I>, theirs: Schema.Codec<B, J>) => {
   const codec = Codec.fromSchema(own)
   const lossOf = SchemaChange.loss(codec, JSON.stringify(SchemaChange.describe(theirs)))
   return (value: A) => lossOf?.(new Codec.Reader(Codec.encodeSync(codec, value)))
 }
 
-const sentences = <A, I, B, J>(before: Schema.Schema<A, I>, after: Schema.Schema<B, J>): ReadonlyArray<string> => {
+const sentences = <A, I, B, J>(before: Schema.Codec<A, I>, after: Schema.Codec<B, J>): ReadonlyArray<string> => {
   const verdict = SchemaChange.check(before, after)
   return verdict._tag === "Unsafe"
     ? verdict.differences.map(({ message }) => message)
@@ -56,8 +59,8 @@ const sentences = <A, I, B, J>(before: Schema.Schema<A, I>, after: Schema.Schema
 
 describe("SchemaChange: an old value keeps its meaning", () => {
   it("when a command is added and the list is sorted", () => {
-    const after = Union(Bonus, Deposit, Withdraw)
-    const before = Union(Deposit, Withdraw)
+    const after = Schema.Union([Bonus, Deposit, Withdraw])
+    const before = Schema.Union([Deposit, Withdraw])
     for (const command of [Deposit.make({ amount: 100 }), Withdraw.make({ amount: 30 })]) {
       assert.deepStrictEqual(reread(before, after, command), command)
     }
@@ -65,23 +68,30 @@ describe("SchemaChange: an old value keeps its meaning", () => {
   })
 
   it("when an optional field is added", () => {
-    const after = Struct({ ...amount, note: optional(String) })
-    assert.deepStrictEqual(reread(Struct(amount), after, { amount: -30 }), { amount: -30 })
-    assert.deepStrictEqual(sentences(Struct(amount), after), ["note is new and optional: old values do not have it."])
+    const after = Schema.Struct({ ...amount, note: optional(String) })
+    assert.deepStrictEqual(reread(Schema.Struct(amount), after, { amount: -30 }), { amount: -30 })
+    assert.deepStrictEqual(sentences(Schema.Struct(amount), after), [
+      "note is new and optional: old values do not have it."
+    ])
   })
 
   it("when the order of two fields changes", () => {
-    const before = Struct({ amount: Int, cents: Int })
-    const after = Struct({ cents: Int, amount: Int })
+    const before = Schema.Struct({ amount: Int, cents: Int })
+    const after = Schema.Struct({ cents: Int, amount: Int })
     assert.deepStrictEqual(reread(before, after, { amount: 70, cents: 5 }), { amount: 70, cents: 5 })
     assert.deepStrictEqual(sentences(before, after), [])
   })
 
   it("when classes, recursive parts and refinements change", () => {
-    class Item extends Schema.TaggedClass<Item>()("Item", { price: Int.pipe(Schema.between(0, 10)) }) {}
+    class Item extends Schema.TaggedClass<Item>()("Item", {
+      price: Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 10 })))
+    }) {}
     class Item2 extends Schema.TaggedClass<Item2>()("Item", {
-      count: optionalWith(Int, { default: () => 1 }),
-      price: Int.pipe(Schema.between(0, 99))
+      count: Int.pipe(
+        Schema.withDecodingDefaultType(Effect.succeed(1)),
+        Schema.withConstructorDefault(Effect.succeed(1))
+      ),
+      price: Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 99 })))
     }) {}
     const read = reread(List(Item), List(Item2), [new Item({ price: 3 })])
     assert.instanceOf(read[0], Item2)
@@ -91,9 +101,9 @@ describe("SchemaChange: an old value keeps its meaning", () => {
       readonly value: number
       readonly children: ReadonlyArray<Tree>
     }
-    const Old = Struct({ value: Int, children: List(Schema.suspend((): Schema.Schema<Tree> => Old)) })
-    const New = Struct({
-      children: List(Schema.suspend((): Schema.Schema<Tree> => New)),
+    const Old = Schema.Struct({ value: Int, children: List(Schema.suspend((): Schema.Codec<Tree> => Old)) })
+    const New = Schema.Struct({
+      children: List(Schema.suspend((): Schema.Codec<Tree> => New)),
       name: optional(String),
       value: Number
     })
@@ -112,8 +122,13 @@ describe("SchemaChange: an old value keeps its meaning", () => {
   })
 
   it("when undefined was written for a field that has a default", () => {
-    const after = Struct({ a: optionalWith(String, { default: () => "none" }) })
-    const before = Struct({ a: optional(String) })
+    const after = Schema.Struct({
+      a: String.pipe(
+        Schema.withDecodingDefaultType(Effect.succeed("none")),
+        Schema.withConstructorDefault(Effect.succeed("none"))
+      )
+    })
+    const before = Schema.Struct({ a: optional(String) })
     assert.deepStrictEqual(reread(before, after, { a: undefined }), { a: "none" })
     assert.deepStrictEqual(reread(before, after, {}), { a: "none" })
     assert.deepStrictEqual(reread(before, after, { a: "some" }), { a: "some" })
@@ -121,35 +136,35 @@ describe("SchemaChange: an old value keeps its meaning", () => {
 })
 
 describe("SchemaChange: a value that would change its meaning is refused", () => {
-  const order = (item: Schema.Schema.AnyNoContext) => Struct({ items: List(item) })
+  const order = (item: Schema.Codec<unknown, unknown>) => Schema.Struct({ items: List(item) })
   const unsafe: ReadonlyArray<
-    readonly [string, Schema.Schema.AnyNoContext, Schema.Schema.AnyNoContext, string, value: unknown]
+    readonly [string, Schema.Codec<unknown, unknown>, Schema.Codec<unknown, unknown>, string, value: unknown]
   > = [
     [
       "a new required field",
-      order(Struct(amount)),
-      order(Struct({ ...amount, owner: String })),
+      order(Schema.Struct(amount)),
+      order(Schema.Struct({ ...amount, owner: String })),
       "items[].owner is new and required: old values do not have it. Make it optional, or give it a default.",
       { items: [{ amount: 1 }] }
     ],
     [
       "a narrowed type",
-      order(Struct({ amount: Number })),
-      order(Struct(amount)),
+      order(Schema.Struct({ amount: Number })),
+      order(Schema.Struct(amount)),
       "items[].amount was number and is number (integer), which does not accept every old value.",
       { items: [{ amount: 0.5 }] }
     ],
     [
       "another brand",
-      Struct({ price: Int.pipe(Schema.brand("Cents")) }),
-      Struct({ price: Int.pipe(Schema.brand("Euros")) }),
+      Schema.Struct({ price: Int.pipe(Schema.brand("Cents")) }),
+      Schema.Struct({ price: Int.pipe(Schema.brand("Euros")) }),
       "price was number (Cents, integer) and is number (Euros, integer), which does not accept every old value.",
       { price: 1 }
     ],
     [
       "a member's field of another type",
-      Union(Deposit, Withdraw),
-      Union(TaggedStruct("Withdraw", { amount: String }), Deposit),
+      Schema.Union([Deposit, Withdraw]),
+      Schema.Union([TaggedStruct("Withdraw", { amount: String }), Deposit]),
       "Withdraw.amount was number and is string, which does not accept every old value.",
       { _tag: "Withdraw", amount: 1 }
     ]
@@ -162,18 +177,21 @@ describe("SchemaChange: a value that would change its meaning is refused", () =>
   }
 
   it("before the first value is read, if no value could be read", () => {
-    const before = Struct({ price: Int, note: optional(String) })
-    const refused = SchemaChange.decoder(SchemaChange.describe(before), Struct({ price: String, note: optional(Int) }))
-    assert.isTrue(Either.isLeft(refused))
-    assert.deepStrictEqual(Either.isLeft(refused) && refused.left.differences.map(({ path }) => path), ["price"])
+    const before = Schema.Struct({ price: Int, note: optional(String) })
+    const refused = SchemaChange.decoder(
+      SchemaChange.describe(before),
+      Schema.Struct({ price: String, note: optional(Int) })
+    )
+    assert.isTrue(Result.isFailure(refused))
+    assert.deepStrictEqual(Result.isFailure(refused) && refused.failure.differences.map(({ path }) => path), ["price"])
   })
 
   it("only if a narrower type does not accept it", () => {
-    const before = Struct({ size: Number, colour: String, name: String })
-    const after = Struct({
-      size: Int.pipe(Schema.between(0, 10)),
-      colour: Schema.Literal("red", "green"),
-      name: String.pipe(Schema.maxLength(3))
+    const before = Schema.Struct({ size: Number, colour: String, name: String })
+    const after = Schema.Struct({
+      size: Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 10 }))),
+      colour: Schema.Literals(["red", "green"]),
+      name: String.pipe(Schema.check(Schema.isMaxLength(3)))
     })
     const good = { size: 3, colour: "green", name: "abc" }
     const lossOf = lossIn(before, after)
@@ -190,8 +208,8 @@ describe("SchemaChange: a value that would change its meaning is refused", () =>
   })
 
   it("if it is a removed member of a union", () => {
-    const before = Struct({ last: Union(Deposit, Withdraw) })
-    const after = Struct({ last: Deposit })
+    const before = Schema.Struct({ last: Schema.Union([Deposit, Withdraw]) })
+    const after = Schema.Struct({ last: Deposit })
     assert.deepStrictEqual(reread(before, after, { last: Deposit.make({ amount: 1 }) }), {
       last: Deposit.make({ amount: 1 })
     })
@@ -206,29 +224,41 @@ describe("SchemaChange: a value that would change its meaning is refused", () =>
     class Euro extends Schema.Class<Euro>("Euro")(amount) {}
     class Pound extends Schema.Class<Pound>("Pound")(amount) {}
     class Dollar extends Schema.Class<Dollar>("Dollar")(amount) {}
-    assert.instanceOf(reread(Union(Euro, Pound), Union(Dollar, Pound, Euro), new Pound({ amount: 1 })), Pound)
-    assert.strictEqual(SchemaChange.check(Union(Euro, String), Union(Dollar, Pound, String))._tag, "Unsafe")
+    assert.instanceOf(
+      reread(Schema.Union([Euro, Pound]), Schema.Union([Dollar, Pound, Euro]), new Pound({ amount: 1 })),
+      Pound
+    )
+    assert.strictEqual(
+      SchemaChange.check(Schema.Union([Euro, String]), Schema.Union([Dollar, Pound, String]))._tag,
+      "Unsafe"
+    )
   })
 })
 
 describe("SchemaChange: what a value loses at a node of another version", () => {
-  const old = Struct(amount)
+  const old = Schema.Struct(amount)
   let made = 0
-  const next = Struct({
+  const next = Schema.Struct({
     ...amount,
     note: optional(String),
-    count: optionalWith(Int, { default: () => 7 }),
-    serial: optionalWith(Int, { default: () => made++ })
+    count: Int.pipe(
+      Schema.withDecodingDefaultType(Effect.succeed(7)),
+      Schema.withConstructorDefault(Effect.succeed(7))
+    ),
+    serial: Int.pipe(
+      Schema.withDecodingDefaultType(Effect.sync(() => made++)),
+      Schema.withConstructorDefault(Effect.sync(() => made++))
+    )
   })
 
   it("nothing if the types are equal or accept more", () => {
-    const theirs = Struct({ note: optional(String), amount: Schema.NullOr(Number) })
-    assert.isUndefined(SchemaChange.loss(old, Struct({ ...amount })))
+    const theirs = Schema.Struct({ note: optional(String), amount: Schema.NullOr(Number) })
+    assert.isUndefined(SchemaChange.loss(old, Schema.Struct({ ...amount })))
     assert.isUndefined(SchemaChange.loss(old, JSON.stringify(SchemaChange.describe(theirs))))
   })
 
   it("a field that the other node does not have, unless the field is undefined or has its default", () => {
-    const lossOf = lossIn(next.pipe(Schema.omit("serial")), old)
+    const lossOf = lossIn(next.pipe(OldSchema.omit("serial")), old)
     assert.isUndefined(lossOf({ amount: 1, count: 7, note: undefined }))
     assert.strictEqual(
       lossOf({ amount: 1, count: 7, note: "a" })?.message,
@@ -240,7 +270,7 @@ describe("SchemaChange: what a value loses at a node of another version", () => 
   })
 
   it("a command that the other node does not know", () => {
-    const lossOf = lossIn(Union(Deposit, Withdraw, Bonus), Union(Withdraw, Deposit))
+    const lossOf = lossIn(Schema.Union([Deposit, Withdraw, Bonus]), Schema.Union([Withdraw, Deposit]))
     assert.isUndefined(lossOf(Withdraw.make({ amount: 1 })))
     assert.strictEqual(
       lossOf(Bonus.make({ amount: 1 }))?.message,
@@ -249,33 +279,42 @@ describe("SchemaChange: what a value loses at a node of another version", () => 
   })
 
   it("a translator turns bytes of one description into those of another, defaults included", () => {
-    const theirs = Struct({ count: optionalWith(Int, { default: () => 7 }), ...amount })
-    const translate = Either.getOrThrow(
+    const theirs = Schema.Struct({
+      count: Int.pipe(
+        Schema.withDecodingDefaultType(Effect.succeed(7)),
+        Schema.withConstructorDefault(Effect.succeed(7))
+      ),
+      ...amount
+    })
+    const translate = Result.getOrThrow(
       SchemaChange.translator(SchemaChange.describe(old), JSON.stringify(SchemaChange.describe(theirs)))
     )
     const writer = new Codec.Writer()
     translate?.(new Codec.Reader(Codec.encodeSync(Codec.fromSchema(old), { amount: 3 })), writer)
     assert.deepStrictEqual(Codec.decodeSync(Codec.fromSchema(theirs), writer.finish()), { amount: 3, count: 7 })
-    assert.isUndefined(Either.getOrThrow(SchemaChange.translator(old, Struct(amount))))
+    assert.isUndefined(Result.getOrThrow(SchemaChange.translator(old, Schema.Struct(amount))))
   })
 })
 
 describe("SchemaChange: descriptions", () => {
   it("contain the constant defaults, separately from the layout", () => {
-    const after = Struct({
-      a: optionalWith(Int, { default: () => 7 }),
+    const after = Schema.Struct({
+      a: Int.pipe(Schema.withDecodingDefaultType(Effect.succeed(7)), Schema.withConstructorDefault(Effect.succeed(7))),
       // oxlint-disable-next-line house/no-wall-clock -- a default that users write
-      b: optionalWith(Int, { default: () => new Date().getTime() })
+      b: Int.pipe(
+        Schema.withDecodingDefaultType(Effect.sync(() => new Date().getTime())),
+        Schema.withConstructorDefault(Effect.sync(() => new Date().getTime()))
+      )
     })
     const { fingerprint, type } = SchemaChange.describe(after)
     assert.deepStrictEqual(type, ["struct", ["a", "int", 0, "07"], ["b", "int", 0, null]])
-    assert.strictEqual(fingerprint, SchemaChange.describe(Struct({ a: Int, b: Int })).fingerprint)
+    assert.strictEqual(fingerprint, SchemaChange.describe(Schema.Struct({ a: Int, b: Int })).fingerprint)
   })
 
   it("equal fingerprints give the codec's own decoder", () => {
-    const codec = Codec.fromSchema(Struct(amount))
-    const decode = SchemaChange.decoder(SchemaChange.describe(Struct(amount)), codec)
-    assert.strictEqual(Either.getOrThrow(decode), codec.decode)
+    const codec = Codec.fromSchema(Schema.Struct(amount))
+    const decode = SchemaChange.decoder(SchemaChange.describe(Schema.Struct(amount)), codec)
+    assert.strictEqual(Result.getOrThrow(decode), codec.decode)
   })
 
   it("are also read in their first notation", () => {
@@ -304,7 +343,10 @@ describe("SchemaChange: descriptions", () => {
       },
       definitions: []
     }
-    const after = Union(TaggedStruct("Put", { key: String, value: String }), TaggedStruct("Delete", { key: String }))
+    const after = Schema.Union([
+      TaggedStruct("Put", { key: String, value: String }),
+      TaggedStruct("Delete", { key: String })
+    ])
     const verdict = SchemaChange.check(JSON.stringify(stored), after)
     assert.deepStrictEqual(verdict, { _tag: "Safe", isSameLayout: true, filled: [], skipped: [], widened: [] })
     assert.strictEqual(SchemaChange.describe(after).fingerprint, stored.fingerprint)
@@ -313,14 +355,14 @@ describe("SchemaChange: descriptions", () => {
   it("of twenty commands have less than 3,000 characters", () => {
     const fields = { name: String, size: Int, note: optional(String), at: Schema.DateTimeUtc }
     const commands = Array.from({ length: 20 }, (_, i) => TaggedStruct(`Command${i}`, fields))
-    assert.isBelow(JSON.stringify(SchemaChange.describe(Union(...commands))).length, 3_000)
+    assert.isBelow(JSON.stringify(SchemaChange.describe(Schema.Union([...commands]))).length, 3_000)
   })
 
   it("do not depend on how a Schema shares or unfolds its parts", () => {
-    const Shared = Struct(amount)
+    const Shared = Schema.Struct(amount)
     assert.deepStrictEqual(
-      SchemaChange.describe(Struct({ a: Shared, b: Shared })),
-      SchemaChange.describe(Struct({ a: Struct(amount), b: Struct(amount) }))
+      SchemaChange.describe(Schema.Struct({ a: Shared, b: Shared })),
+      SchemaChange.describe(Schema.Struct({ a: Schema.Struct(amount), b: Schema.Struct(amount) }))
     )
   })
 
@@ -334,15 +376,18 @@ describe("SchemaChange: descriptions", () => {
   })
 
   it("an invalid description is refused, and the error says what is wrong", () => {
-    const text = JSON.stringify(SchemaChange.describe(Struct(amount)), null, 2)
-    assert.strictEqual(SchemaChange.check(`\uFEFF${text.replaceAll("\n", "\r\n")}\r\n`, Struct(amount))._tag, "Safe")
+    const text = JSON.stringify(SchemaChange.describe(Schema.Struct(amount)), null, 2)
+    assert.strictEqual(
+      SchemaChange.check(`\uFEFF${text.replaceAll("\n", "\r\n")}\r\n`, Schema.Struct(amount))._tag,
+      "Safe"
+    )
     for (
       const [broken, fault] of [
         [text.slice(0, -9), "not JSON"],
         [text.replace("\"amount\"", "\"count\""), "its fingerprint does not match its content"],
         ["{}", "[\"synod\"]"]
       ] as const
-    ) assert.throws(() => SchemaChange.check(broken, Struct(amount)), fault)
+    ) assert.throws(() => SchemaChange.check(broken, Schema.Struct(amount)), fault)
   })
 })
 
@@ -350,11 +395,11 @@ describe("SchemaChange: descriptions", () => {
  * The layout of a description and that of the codec are the same: bytes that are translated to their own layout stay as
  * they are.
  */
-const assertSameBytes = (schema: Schema.Schema.AnyNoContext, values: ReadonlyArray<unknown>): void => {
+const assertSameBytes = (schema: Schema.Codec<unknown, unknown>, values: ReadonlyArray<unknown>): void => {
   const codec = Codec.fromSchema<unknown, unknown>(schema)
   const { node } = derivations.get(codec)!
   const description = Description.describe(node)
-  const stored = Either.getOrThrow(Description.read(JSON.stringify(description)))
+  const stored = Result.getOrThrow(Description.read(JSON.stringify(description)))
   assert.deepStrictEqual(Description.describe(stored), description)
   const relation = relate(stored, node, { defaults: () => undefined })
   assert.deepStrictEqual(findingsOf(relation), [])
@@ -368,10 +413,10 @@ describe("SchemaChange: the data types of Effect", () => {
   it("have a description that matches the layout of their codec", () => {
     assertSameBytes(Schema.Duration, [Duration.infinity, Duration.seconds(3), Duration.nanos(7n)])
     assertSameBytes(Schema.Chunk(Int), [Chunk.make(1, 2)])
-    assertSameBytes(Schema.ReadonlyMap({ key: String, value: List(Schema.Null) }), [new Map([["a", [null, null]]])])
-    assertSameBytes(Schema.Either({ left: String, right: Schema.Unknown }), [
-      Either.left("a"),
-      Either.right({ b: [1] })
+    assertSameBytes(Schema.ReadonlyMap(String, List(Schema.Null)), [new Map([["a", [null, null]]])])
+    assertSameBytes(Schema.Result(Schema.Unknown, String), [
+      Result.fail("a"),
+      Result.succeed({ b: [1] })
     ])
   })
 })
@@ -443,17 +488,17 @@ describe("SchemaChange: random Schemas", () => {
       const toOld = SchemaChange.decoder(SchemaChange.describe(next), old, { lossless: true })
       const toNext = SchemaChange.decoder(SchemaChange.describe(old), next)
       const moved = values.flatMap((value) =>
-        Either.match(Either.try(() => move(value)), { onLeft: () => [], onRight: (one) => [one] })
+        OldEither.match(Result.try(() => move(value)), { onLeft: () => [], onRight: (one) => [one] })
       )
-      for (const value of [...moved, ...FastCheck.sample(Arbitrary.make(after), { numRuns: 4, seed })]) {
+      for (const value of [...moved, ...FastCheck.sample(OldArbitrary.make(after), { numRuns: 4, seed })]) {
         const bytes = Codec.encodeSync(next, value)
-        const back = Either.flatMap(toOld, (decode) => Either.try(() => decode(new Codec.Reader(bytes))))
+        const back = Result.flatMap(toOld, (decode) => Result.try(() => decode(new Codec.Reader(bytes))))
         const difference = lossOf?.(new Codec.Reader(bytes))
-        assert.strictEqual(Either.isRight(back), difference === undefined, difference?.message)
-        if (Either.isLeft(back)) lost++
+        assert.strictEqual(Result.isSuccess(back), difference === undefined, difference?.message)
+        if (Result.isFailure(back)) lost++
         else {
           kept++
-          const again = Either.getOrThrow(toNext)(new Codec.Reader(Codec.encodeSync(old, back.right)))
+          const again = Result.getOrThrow(toNext)(new Codec.Reader(Codec.encodeSync(old, back.success)))
           expect(again).toEqual(value) // a field that is `undefined` may come back absent
         }
       }
@@ -466,12 +511,12 @@ describe("SchemaChange: random Schemas", () => {
     let refused = 0
     each(6, ({ after, before, losses, move }, values) => {
       const expected = losses > 0 ? "Unsafe" : "Safe"
-      const again = Either.try(() => rereading<unknown, unknown, unknown, unknown>(before, after))
+      const again = Result.try(() => rereading<unknown, unknown, unknown, unknown>(before, after))
       assert.strictEqual(SchemaChange.check(before, after)._tag, expected, sentences(before, after).join("\n"))
       for (const value of values) {
-        const read = Either.flatMap(again, (reread) => Either.try(() => reread(value)))
-        const meant = Either.try({ try: () => move(value), catch: (error) => assert.instanceOf(error, Lost) })
-        if (Either.isRight(read)) assert.deepStrictEqual(read, meant)
+        const read = Result.flatMap(again, (reread) => Result.try(() => reread(value)))
+        const meant = Result.try({ try: () => move(value), catch: (error) => assert.instanceOf(error, Lost) })
+        if (Result.isSuccess(read)) assert.deepStrictEqual(read, meant)
         else {
           assert.isAbove(losses, 0)
           refused++

@@ -2,13 +2,21 @@ import { expect, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
 import * as Codec from "synod/network/Codec"
 import { quickGuardOf } from "synod/network/codec/schema/unionCodec"
-import { astOf, guardOf } from "../../../src/edition/Schemas.js"
+import { astOf, guardOf } from "../../../src/network/codec/tree/Schemas.js"
+import * as OldSchema from "../../old/Schema.js"
 
-const { Array, Int, Literal, NullOr, Number, String, Struct, TaggedStruct, Union, optional, optionalWith } = Schema
+const { Array, Int, NullOr, Number, String, TaggedStruct, optional } = Schema
 
-const fields = Struct({ a: String, b: optional(Number), c: optionalWith(Literal(1, null), { exact: true }) })
-const tagged = Union(TaggedStruct("A", { a: String }), TaggedStruct("B", { b: NullOr(Array(Number)) }))
-const plain = [fields, tagged, Array(fields), Array(tagged), Array(Array(Number)), Struct({ a: optional(fields) })]
+const fields = Schema.Struct({ a: String, b: optional(Number), c: Schema.optionalKey(OldSchema.Literal(1, null)) })
+const tagged = Schema.Union([TaggedStruct("A", { a: String }), TaggedStruct("B", { b: NullOr(Array(Number)) })])
+const plain = [
+  fields,
+  tagged,
+  Array(fields),
+  Array(tagged),
+  Array(Array(Number)),
+  Schema.Struct({ a: optional(fields) })
+]
 
 const atoms = [undefined, null, "", "A", 1, 1.5, true, [], [1], ["A"], globalThis.Array(1), {}, { a: "" }, () => 1]
 const records = atoms.flatMap((a) =>
@@ -25,8 +33,10 @@ it("law: the quick guard of a member accepts exactly the values of its Schema", 
 })
 
 it("rules and options of the parser choose the member of a union", () => {
-  const strict = Struct({ a: String }).annotations({ parseOptions: { onExcessProperty: "error" } })
-  const codec = Codec.fromSchema(Union(strict, Struct({ n: Int }), Struct({ a: String, n: Number })))
+  const strict = Schema.Struct({ a: String }).annotate({ parseOptions: { onExcessProperty: "error" } })
+  const codec = Codec.fromSchema(
+    Schema.Union([strict, Schema.Struct({ n: Int }), Schema.Struct({ a: String, n: Number })])
+  )
   const all = [{ a: "" }, { n: 1 }, { a: "", n: 1.5 }]
   expect(all.map((value) => Codec.decodeSync(codec, Codec.encodeSync(codec, value)))).toEqual(all)
 })

@@ -3,28 +3,30 @@
  * a Schema. Each says itself what its values become, without a look at any description.
  */
 import * as Chunk from "effect/Chunk"
-import * as Either from "effect/Either"
+import * as Effect from "effect/Effect"
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import * as SchemaTransformation from "effect/SchemaTransformation"
 import type { Choice } from "../../../src/core/Choice.js"
+import * as OldSchema from "../../old/Schema.js"
 import { type Edit, Lost } from "./schemaEdits.js"
 
-const { Int, Literal, NullOr, Record, Struct, TaggedStruct, Union, between, brand, fromKey, optional, optionalWith } =
-  Schema
+const { Int, NullOr, TaggedStruct, brand, optional } = Schema
 
-type Any = Schema.Schema<unknown, unknown>
+type Any = Schema.Codec<unknown, unknown>
 /** The Schema itself, because the tree of Effect 4 has no brands. */
-const any = (schema: Schema.Schema.AnyNoContext): Any => schema
+const any = (schema: Schema.Codec<unknown, unknown>): Any => schema
 
 const lose = (): never => {
   throw new Lost()
 }
 const same = (value: unknown) => value
 const digit = (choice: Choice) => 1 + choice.below(9, "digit")
-const field = (value: unknown, name: string): unknown => (value as Record<string, unknown>)[name]
+const field = (value: unknown, name: string): unknown => (value as OldSchema.Record<string, unknown>)[name]
 
-type Schemas = readonly [Schema.Schema.AnyNoContext, Schema.Schema.AnyNoContext]
+type Schemas = readonly [Schema.Codec<unknown, unknown>, Schema.Codec<unknown, unknown>]
 const safe = ([before, after]: Schemas, value: Edit["value"] = digit, move = same): Edit => ({
   before,
   after,
@@ -38,27 +40,45 @@ const unsafe = (schemas: Schemas, value: Edit["value"] = digit, move: Edit["move
 })
 
 const scaled = (factor: number) =>
-  Schema.transform(Schema.String, Schema.Number, {
-    decode: (text) => Number(text) * factor,
-    encode: (value) => String(value / factor)
-  })
-export const unit = (identifier: string, factor = 1) => scaled(factor).annotations({ identifier })
+  Schema.String.pipe(Schema.decodeTo(
+    Schema.Number,
+    SchemaTransformation.transform({
+      decode: (text) => Number(text) * factor,
+      encode: (value) => String(value / factor)
+    })
+  ))
+export const unit = (identifier: string, factor = 1) => scaled(factor).annotate({ identifier })
 const priced = (name: string) =>
-  Schema.transform(Int.pipe(brand(name)), Schema.Number, { strict: false, decode: same, encode: same })
+  Int.pipe(brand(name)).pipe(
+    Schema.decodeTo(Schema.Number, SchemaTransformation.transform({ decode: same, encode: same }))
+  )
 const box = (identifier: string) =>
-  Schema.transform(Struct({ n: Int }), Struct({ n: Int }), { decode: (one) => one, encode: (one) => one })
-    .annotations({ identifier })
+  Schema.Struct({ n: Int }).pipe(
+    Schema.decodeTo(
+      Schema.Struct({ n: Int }),
+      SchemaTransformation.transform({ decode: (one) => one, encode: (one) => one })
+    )
+  )
+    .annotate({ identifier })
 const level = (identifier: string) =>
-  Schema.transform(Schema.Boolean, Literal("low", "high"), {
-    decode: (is) => is ? "high" as const : "low" as const,
-    encode: (one) => one === "high"
-  }).annotations({ identifier })
-const boxed = (inner: Schema.Schema<number, string>) =>
-  Schema.transform(Struct({ n: inner }), Schema.Number, { decode: ({ n }) => n, encode: (n) => ({ n }) })
+  Schema.Boolean.pipe(Schema.decodeTo(
+    Schema.Literals(["low", "high"]),
+    SchemaTransformation.transform({
+      decode: (is) => is ? "high" as const : "low" as const,
+      encode: (one) => one === "high"
+    })
+  )).annotate({ identifier })
+const boxed = (inner: Schema.Codec<number, string>) =>
+  Schema.Struct({ n: inner }).pipe(
+    Schema.decodeTo(Schema.Number, SchemaTransformation.transform({ decode: ({ n }) => n, encode: (n) => ({ n }) }))
+  )
 const before = (millis: number) =>
-  Schema.DateFromSelf.pipe(Schema.lessThanDate(new Date(millis), { identifier: "Past" }))
-const orZero = optionalWith(Int, { default: () => 0 })
-const sums = Record({ key: Schema.String, value: Int })
+  OldSchema.DateFromSelf.pipe(Schema.check(Schema.isLessThanDate(new Date(millis), { identifier: "Past" })))
+const orZero = Int.pipe(
+  Schema.withDecodingDefaultType(Effect.succeed(0)),
+  Schema.withConstructorDefault(Effect.succeed(0))
+)
+const sums = Schema.Record(Schema.String, Int)
 const [Credit, Debit] = [TaggedStruct("Credit", { n: Int }), TaggedStruct("Debit", { n: Int })]
 
 class Gain extends Schema.Class<Gain>("Gain")({ n: Int }) {}
@@ -70,58 +90,77 @@ const n = (choice: Choice) => ({ n: digit(choice) })
 const renamed = (value: unknown) => ({ m: field(value, "n") })
 const amounts = (choice: Choice) => ({ eur: digit(choice), usd: digit(choice) })
 
-export const leaves: Readonly<Record<string, Edit>> = {
+export const leaves: Readonly<OldSchema.Record<string, Edit>> = {
   "the same transformation": safe([unit("Seconds"), unit("Seconds")]),
   "a transformation that becomes nullable": safe([unit("Seconds"), NullOr(unit("Seconds"))]),
-  "wider limits": safe([Int.pipe(between(1, 9)), Int.pipe(between(0, 99))]),
+  "wider limits": safe([
+    Int.pipe(Schema.check(Schema.isBetween({ minimum: 1, maximum: 9 }))),
+    Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 99 })))
+  ]),
   "a new brand": safe([Int, Int.pipe(brand("Euros"))]),
-  "fields in another order": safe([Struct({ eur: Int, usd: Int }), Struct({ usd: Int, eur: Int })], amounts),
+  "fields in another order": safe(
+    [Schema.Struct({ eur: Int, usd: Int }), Schema.Struct({ usd: Int, eur: Int })],
+    amounts
+  ),
   "a field with a default that keeps its key": safe(
-    [Struct({ n: orZero }), Struct({ m: orZero.pipe(fromKey("n")) })],
+    [Schema.Struct({ n: orZero }), OldSchema.Struct({ m: orZero.pipe(OldSchema.fromKey("n")) })],
     n,
     renamed
   ),
-  "a field that gets another key": safe([Struct({ n: orZero.pipe(fromKey("a")) }), Struct({ n: orZero })], n),
+  "a field that gets another key": safe([
+    OldSchema.Struct({ n: orZero.pipe(OldSchema.fromKey("a")) }),
+    Schema.Struct({ n: orZero })
+  ], n),
   "an optional field that is renamed": safe(
-    [Struct({ n: optional(Int) }), Schema.rename(Struct({ n: optional(Int) }), { n: "m" })],
+    [Schema.Struct({ n: optional(Int) }), OldSchema.rename(Schema.Struct({ n: optional(Int) }), { n: "m" })],
     n,
     renamed
   ),
   "a field with a key that is renamed": safe(
-    [Struct({ n: orZero.pipe(fromKey("a")) }), Schema.rename(Struct({ n: orZero.pipe(fromKey("a")) }), { n: "m" })],
+    [
+      OldSchema.Struct({ n: orZero.pipe(OldSchema.fromKey("a")) }),
+      OldSchema.rename(OldSchema.Struct({ n: orZero.pipe(OldSchema.fromKey("a")) }), { n: "m" })
+    ],
     n,
     renamed
   ),
-  "keys that are widened": safe([Record({ key: Literal("eur", "usd"), value: Int }), sums], amounts),
-  "an entry that becomes a field": safe([sums, Struct({ eur: orZero }, sums)], amounts),
+  "keys that are widened": safe([Schema.Record(Schema.Literals(["eur", "usd"]), Int), sums], amounts),
+  "an entry that becomes a field": safe([sums, OldSchema.Struct({ eur: orZero }, sums)], amounts),
   "another identifier": unsafe([unit("Seconds"), unit("Millis", 1_000)]),
   "a first identifier": unsafe([scaled(1), unit("Millis", 1_000)]),
   "another identifier after a filter": unsafe([
-    scaled(1).pipe(Schema.positive({ identifier: "Seconds" })),
-    scaled(1_000).pipe(Schema.positive({ identifier: "Millis" }))
+    scaled(1).pipe(Schema.check(Schema.isGreaterThan(0, { identifier: "Seconds" }))),
+    scaled(1_000).pipe(Schema.check(Schema.isGreaterThan(0, { identifier: "Millis" })))
   ]),
   "another identifier of a struct's transformation": unsafe([box("Metres"), box("Feet")], n),
   "another identifier of a union that becomes nullable": unsafe([level("Risk"), NullOr(level("Trust"))], () => "low"),
   "another identifier in a composition": unsafe([
-    Schema.compose(unit("Seconds"), Int),
-    Schema.compose(unit("Millis", 1_000), Int)
+    unit("Seconds").pipe(Schema.decodeTo(Int)),
+    unit("Millis", 1_000).pipe(Schema.decodeTo(Int))
   ]),
   "another identifier in a part that is not stored": unsafe([boxed(unit("Seconds")), boxed(unit("Millis", 1_000))]),
   "another brand": unsafe([Int.pipe(brand("Euros")), Int.pipe(brand("Cents"))]),
   "another brand below a filter": unsafe([
-    Int.pipe(brand("Euros"), Schema.positive()),
-    Int.pipe(brand("Cents"), Schema.positive())
+    Int.pipe(brand("Euros"), Schema.check(Schema.isGreaterThan(0))),
+    Int.pipe(brand("Cents"), Schema.check(Schema.isGreaterThan(0)))
   ]),
   "another brand of a transformation": unsafe([scaled(1).pipe(brand("Euros")), scaled(1).pipe(brand("Cents"))]),
   "another brand on the encoded side": unsafe([priced("Euros"), priced("Cents")]),
-  "narrower limits": unsafe([Int, Int.pipe(between(0, 5))], digit, (value) => Number(value) <= 5 ? value : lose()),
+  "narrower limits": unsafe(
+    [Int, Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 5 })))],
+    digit,
+    (value) => Number(value) <= 5 ? value : lose()
+  ),
   "narrower limits of a transformation": unsafe(
-    [Schema.NumberFromString, Schema.NumberFromString.pipe(between(0, 5))],
+    [Schema.NumberFromString, Schema.NumberFromString.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 5 })))],
     digit,
     (value) => Number(value) <= 5 ? value : lose()
   ),
   "a pattern that loses a flag": unsafe(
-    [Schema.String.pipe(Schema.pattern(/^a/i)), Schema.String.pipe(Schema.pattern(/^a/))],
+    [
+      Schema.String.pipe(Schema.check(Schema.isPattern(/^a/i))),
+      Schema.String.pipe(Schema.check(Schema.isPattern(/^a/)))
+    ],
     (choice) => choice.below(2, "case") === 0 ? "A" : "a",
     (value) => value === "a" ? value : lose()
   ),
@@ -130,29 +169,35 @@ export const leaves: Readonly<Record<string, Edit>> = {
     (choice) => new Date(digit(choice)),
     (value) => Number(value) <= 5 ? value : lose()
   ),
-  "a new last member of an enum": safe([Schema.Enums({ A: 0, B: 1 }), Schema.Enums({ A: 0, B: 1, C: 2 })], () => 1),
-  "a new first member of an enum": unsafe([Schema.Enums({ A: 0, B: 1 }), Schema.Enums({ Z: 0, A: 1, B: 2 })], () => 1),
+  "a new last member of an enum": safe([Schema.Enum({ A: 0, B: 1 }), Schema.Enum({ A: 0, B: 1, C: 2 })], () => 1),
+  "a new first member of an enum": unsafe([Schema.Enum({ A: 0, B: 1 }), Schema.Enum({ Z: 0, A: 1, B: 2 })], () => 1),
   "a record that becomes a struct": unsafe(
-    [sums, Struct({ eur: orZero, usd: orZero })],
+    [sums, Schema.Struct({ eur: orZero, usd: orZero })],
     (choice) => ({ ...amounts(choice), ...(choice.below(2, "pounds") === 1 && { gbp: 1 }) }),
     (value) => field(value, "gbp") === undefined ? value : lose()
   ),
   "a name and a key that lead to different fields": unsafe(
-    [Struct({ n: orZero }), Struct({ m: orZero.pipe(fromKey("n")), n: orZero.pipe(fromKey("a")) })],
+    [
+      Schema.Struct({ n: orZero }),
+      OldSchema.Struct({ m: orZero.pipe(OldSchema.fromKey("n")), n: orZero.pipe(OldSchema.fromKey("a")) })
+    ],
     n
   ),
-  "members that lose their tag": unsafe([Union(Credit, Debit), Struct({ n: Int })], () => Debit.make({ n: 1 })),
-  "a class that leaves a union": unsafe([Union(Loss, Gain), Gain], () => new Loss({ n: 1 })),
+  "members that lose their tag": unsafe(
+    [Schema.Union([Credit, Debit]), Schema.Struct({ n: Int })],
+    () => Debit.make({ n: 1 })
+  ),
+  "a class that leaves a union": unsafe([Schema.Union([Loss, Gain]), Gain], () => new Loss({ n: 1 })),
   "keys that lose a field": unsafe(
-    [Schema.HashMap({ key: Seat, value: Int }), Schema.HashMap({ key: Row, value: Int })],
+    [Schema.HashMap(Seat, Int), Schema.HashMap(Row, Int)],
     () => HashMap.make([new Seat({ row: 1, number: 1 }), 1], [new Seat({ row: 1, number: 2 }), 2])
   )
 }
 
 /** A Schema around another, how it wraps a value, and how it takes the value out again. */
 interface Wrapper {
-  readonly schema: (inner: Any) => Schema.Schema.AnyNoContext
-  readonly wrap: (value: unknown, schema: Schema.Schema.AnyNoContext) => unknown
+  readonly schema: (inner: Any) => Schema.Codec<unknown, unknown>
+  readonly wrap: (value: unknown, schema: Schema.Codec<unknown, unknown>) => unknown
   readonly unwrap: (value: never) => unknown
 }
 
@@ -163,21 +208,23 @@ const asField = (schema: Wrapper["schema"], others = {}): Wrapper => ({
 })
 const asOption = (schema: Wrapper["schema"]): Wrapper => ({ schema, wrap: Option.some, unwrap: Option.getOrThrow })
 
-export const wrappers: Readonly<Record<string, Wrapper>> = {
+export const wrappers: Readonly<OldSchema.Record<string, Wrapper>> = {
   Array: { schema: Schema.Array, wrap: (value) => [value], unwrap: ([value]: [unknown]) => value },
-  Struct: asField((part) => Struct({ part })),
-  Record: asField((value) => Record({ key: Schema.String, value })),
-  optional: asField((part) => Struct({ part: optional(part) })),
-  "a sibling with a default": asField((part) => Struct({ part, count: orZero }), { count: 1 }),
-  fromKey: asField((part) => Struct({ part: Schema.propertySignature(part).pipe(fromKey("p")) })),
-  rename: asField((p) => Schema.rename(Struct({ p, count: orZero }), { p: "part" }), { count: 1 }),
-  Union: asField((part) => Union(Debit, TaggedStruct("Held", { part })), { _tag: "Held" }),
+  Struct: asField((part) => Schema.Struct({ part })),
+  Record: asField((value) => Schema.Record(Schema.String, value)),
+  optional: asField((part) => Schema.Struct({ part: optional(part) })),
+  "a sibling with a default": asField((part) => Schema.Struct({ part, count: orZero }), { count: 1 }),
+  fromKey: asField((part) =>
+    OldSchema.Struct({ part: OldSchema.propertySignature(part).pipe(OldSchema.fromKey("p")) })
+  ),
+  rename: asField((p) => OldSchema.rename(Schema.Struct({ p, count: orZero }), { p: "part" }), { count: 1 }),
+  Union: asField((part) => Schema.Union([Debit, TaggedStruct("Held", { part })]), { _tag: "Held" }),
   suspend: asField((part) => {
-    const list: Any = any(Struct({ part, count: orZero, next: optional(Schema.suspend(() => list)) }))
+    const list: Any = any(Schema.Struct({ part, count: orZero, next: optional(Schema.suspend(() => list)) }))
     return list
   }, { count: 1 }),
   "as Option": {
-    schema: (part) => Struct({ part: optionalWith(part, { as: "Option", exact: true }) }),
+    schema: (part) => Schema.Struct({ part: OldSchema.optionalWith(part, { as: "Option", exact: true }) }),
     wrap: (part) => ({ part: Option.some(part) }),
     unwrap: ({ part }: { part: Option.Option<unknown> }) => Option.getOrThrow(part)
   },
@@ -187,28 +234,28 @@ export const wrappers: Readonly<Record<string, Wrapper>> = {
     unwrap: (value) => field(value, "part")
   },
   Option: asOption(Schema.Option),
-  OptionFromSelf: asOption(Schema.OptionFromSelf),
+  OptionFromSelf: asOption(OldSchema.OptionFromSelf),
   Either: {
-    schema: (left) => Schema.Either({ left, right: unit("Other") }),
-    wrap: Either.left,
-    unwrap: (value) => Option.getOrThrow(Either.getLeft(value))
+    schema: (left) => Schema.Result(unit("Other"), left),
+    wrap: Result.fail,
+    unwrap: (value) => Option.getOrThrow(Result.getFailure(value))
   },
   ReadonlyMap: {
-    schema: (value) => Schema.ReadonlyMap({ key: unit("Key"), value }),
+    schema: (value) => Schema.ReadonlyMap(unit("Key"), value),
     wrap: (value) => new Map([[1, value]]),
     unwrap: (map: Map<number, unknown>) => map.get(1)
   },
   HashMap: {
-    schema: (value) => Schema.HashMap({ key: Schema.String, value }),
+    schema: (value) => Schema.HashMap(Schema.String, value),
     wrap: (value) => HashMap.make(["key", value]),
-    unwrap: (map) => HashMap.unsafeGet(map, "key")
+    unwrap: (map) => HashMap.getUnsafe(map, "key")
   },
   HashMapFromSelf: {
-    schema: (value) => Schema.HashMapFromSelf({ key: Schema.String, value }),
+    schema: (value) => OldSchema.HashMapFromSelf({ key: Schema.String, value }),
     wrap: (value) => HashMap.make(["key", value]),
-    unwrap: (map) => HashMap.unsafeGet(map, "key")
+    unwrap: (map) => HashMap.getUnsafe(map, "key")
   },
-  Chunk: { schema: Schema.Chunk, wrap: Chunk.of, unwrap: Chunk.unsafeHead }
+  Chunk: { schema: Schema.Chunk, wrap: Chunk.of, unwrap: Chunk.headUnsafe }
 }
 
 export const wrapped = (of: Edit, { schema, unwrap, wrap }: Wrapper): Edit => {
@@ -231,7 +278,7 @@ export const mayFollow = (name: string, wrapper: string): boolean =>
     ? !name.includes("suspend")
     : !/HashMap|Chunk/.test(wrapper) || !/in rename|with a key that is renamed/.test(name)
 
-const pick = <A>(choice: Choice, all: Readonly<Record<string, A>>): readonly [string, A] =>
+const pick = <A>(choice: Choice, all: Readonly<OldSchema.Record<string, A>>): readonly [string, A] =>
   Object.entries(all)[choice.below(Object.keys(all).length, "one")]!
 
 /** A leaf in up to `depth` wrappers, and a name that lists them from the inside out. */

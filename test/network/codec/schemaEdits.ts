@@ -4,14 +4,17 @@
  */
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
-import * as Either from "effect/Either"
+import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { Choice } from "../../../src/core/Choice.js"
+import * as OldEither from "../../old/Either.js"
+import * as OldSchema from "../../old/Schema.js"
 
 export interface Edit {
-  readonly before: Schema.Schema.AnyNoContext
-  readonly after: Schema.Schema.AnyNoContext
+  readonly before: Schema.Codec<unknown, unknown>
+  readonly after: Schema.Codec<unknown, unknown>
   readonly value: (choice: Choice) => unknown
   /** Throws `Lost` for a value that `after` cannot represent. */
   readonly move: (value: unknown) => unknown
@@ -44,7 +47,7 @@ export const edit = (kind: Kind): Edit => {
 const text = (choice: Choice) => "aé\u{1f600}".repeat(choice.below(20, "length"))
 const integer = (choice: Choice) => choice.below(100_000, "integer") - 500
 const same = (value: unknown) => value
-const kept = (schema: Schema.Schema.AnyNoContext, value: Edit["value"], after = schema): Edit => ({
+const kept = (schema: Schema.Codec<unknown, unknown>, value: Edit["value"], after = schema): Edit => ({
   before: schema,
   after,
   value,
@@ -52,12 +55,12 @@ const kept = (schema: Schema.Schema.AnyNoContext, value: Edit["value"], after = 
   losses: 0
 })
 
-const small = Schema.Int.pipe(Schema.between(0, 50))
+const small = Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 50 })))
 
 /** A narrower type cannot represent some values. */
 const only = (
-  before: Schema.Schema.AnyNoContext,
-  after: Schema.Schema.AnyNoContext,
+  before: Schema.Codec<unknown, unknown>,
+  after: Schema.Codec<unknown, unknown>,
   value: Edit["value"],
   isKept: (value: unknown) => boolean
 ): Edit => ({ before, after, value, move: (one) => isKept(one) ? one : lose(), losses: 1 })
@@ -67,34 +70,39 @@ const leaves: ReadonlyArray<(kind: Kind) => Edit> = [
   () => kept(Schema.Int, integer),
   () => kept(Schema.Int, integer, Schema.Number),
   () => kept(Schema.Int, integer, Schema.NullOr(Schema.Int)),
-  () => kept(Schema.String, text, Schema.Union(Schema.Boolean, Schema.String)),
+  () => kept(Schema.String, text, Schema.Union([Schema.Boolean, Schema.String])),
   () => kept(Schema.Boolean, (choice) => choice.below(2, "boolean") === 1),
-  () => kept(Schema.BigIntFromSelf, (choice) => BigInt(integer(choice)) ** 7n),
+  () => kept(Schema.BigInt, (choice) => BigInt(integer(choice)) ** 7n),
   () => kept(Schema.Date, (choice) => new Date(integer(choice))),
   () => kept(Schema.Duration, (choice) => Duration.millis(choice.below(100, "millis"))),
-  () => kept(Schema.DateTimeUtc, (choice) => DateTime.unsafeMake(integer(choice))),
+  () => kept(Schema.DateTimeUtc, (choice) => DateTime.makeUnsafe(integer(choice))),
   () => kept(Schema.NullishOr(Schema.String), (choice) => [null, undefined, text(choice)][choice.below(3, "nullish")]),
-  () => kept(small, (choice) => choice.below(51, "small"), Schema.Int.pipe(Schema.between(0, 99))),
-  () => kept(Schema.Literal("a", "b"), (choice) => ["a", "b"][choice.below(2, "literal")], Schema.NonEmptyString),
+  () =>
+    kept(
+      small,
+      (choice) => choice.below(51, "small"),
+      Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 99 })))
+    ),
+  () => kept(Schema.Literals(["a", "b"]), (choice) => ["a", "b"][choice.below(2, "literal")], Schema.NonEmptyString),
   ({ lossy }) =>
     lossy === 0
       ? kept(Schema.Int.pipe(Schema.brand("Cents")), integer, Schema.Int)
       : only(
         Schema.Int,
-        Schema.Int.pipe(Schema.between(0, 50)),
+        Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 50 }))),
         integer,
         (value) => Number(value) >= 0 && Number(value) <= 50
       ),
   ({ lossy }) =>
     lossy === 0
       ? kept(Schema.NonEmptyString, (choice) => `${text(choice)}a`, Schema.String)
-      : only(Schema.String, Schema.Literal("", "red"), text, (value) => value === ""),
+      : only(Schema.String, Schema.Literals(["", "red"]), text, (value) => value === ""),
   ({ choice, lossy }) => {
     const names = ["red", "green", "blue", "black"].slice(choice.below(2, "literals"))
     const isLost = lossy > 0 && choice.below(2, "remove a literal") === 1
     return {
-      before: Schema.Literal(...names),
-      after: Schema.Literal(...shuffled(choice, [...names.slice(isLost ? 1 : 0), "white", 7])),
+      before: Schema.Literals(names),
+      after: Schema.Literals(shuffled(choice, [...names.slice(isLost ? 1 : 0), "white", 7])),
       value: (values) => names[values.below(names.length, "literal")],
       move: (value) => isLost && value === names[0] ? lose() : value,
       losses: isLost ? 1 : 0
@@ -119,8 +127,8 @@ const composites: ReadonlyArray<(kind: Kind) => Edit> = [
   (kind) => {
     const of = edit(kind)
     return {
-      before: Schema.OptionFromSelf(of.before),
-      after: Schema.OptionFromSelf(of.after),
+      before: OldSchema.OptionFromSelf(of.before),
+      after: OldSchema.OptionFromSelf(of.after),
       value: (choice) => choice.below(2, "option") === 0 ? Option.none() : Option.some(of.value(choice)),
       move: (value) => Option.map(value as Option.Option<unknown>, of.move),
       losses: of.losses
@@ -129,8 +137,8 @@ const composites: ReadonlyArray<(kind: Kind) => Edit> = [
   (kind) => {
     const of = edit(kind)
     return {
-      before: Schema.Record({ key: Schema.String, value: of.before }),
-      after: Schema.Record({ key: Schema.String, value: of.after }),
+      before: Schema.Record(Schema.String, of.before),
+      after: Schema.Record(Schema.String, of.after),
       value: (choice) => Object.fromEntries(many(choice, of.value).map((value, i) => [`key ${i}`, value])),
       move: (value) => Object.fromEntries(Object.entries(value as object).map(([key, one]) => [key, of.move(one)])),
       losses: of.losses
@@ -139,12 +147,12 @@ const composites: ReadonlyArray<(kind: Kind) => Edit> = [
   (kind) => {
     const [left, right] = [edit(kind), edit(kind)]
     return {
-      before: Schema.Either({ left: left.before, right: right.before }),
-      after: Schema.Either({ left: left.after, right: right.after }),
+      before: Schema.Result(right.before, left.before),
+      after: Schema.Result(right.after, left.after),
       value: (choice) =>
-        choice.below(2, "either") === 0 ? Either.left(left.value(choice)) : Either.right(right.value(choice)),
+        choice.below(2, "either") === 0 ? Result.fail(left.value(choice)) : Result.succeed(right.value(choice)),
       move: (value) =>
-        Either.mapBoth(value as Either.Either<unknown, unknown>, { onLeft: left.move, onRight: right.move }),
+        OldEither.mapBoth(value as Result.Result<unknown, unknown>, { onLeft: left.move, onRight: right.move }),
       losses: left.losses + right.losses
     }
   },
@@ -152,8 +160,8 @@ const composites: ReadonlyArray<(kind: Kind) => Edit> = [
     const of = edit(kind)
     const key = (_: unknown, i: number) => `key ${i}`
     return {
-      before: Schema.ReadonlyMap({ key: Schema.String, value: of.before }),
-      after: Schema.ReadonlyMap({ key: Schema.String, value: of.after }),
+      before: Schema.ReadonlyMap(Schema.String, of.before),
+      after: Schema.ReadonlyMap(Schema.String, of.after),
       value: (choice) => new Map(many(choice, of.value).map((value, i) => [key(value, i), value])),
       move: (value) => new Map([...value as Map<string, unknown>].map(([name, one]) => [name, of.move(one)])),
       losses: of.losses
@@ -164,8 +172,8 @@ const composites: ReadonlyArray<(kind: Kind) => Edit> = [
   (kind) => {
     const [a, b] = [edit(kind), edit(kind)]
     return {
-      before: Schema.Tuple(a.before, b.before),
-      after: Schema.Tuple(a.after, b.after, Schema.optionalElement(Schema.String)),
+      before: Schema.Tuple([a.before, b.before]),
+      after: Schema.Tuple([a.after, b.after, Schema.optionalKey(Schema.String)]),
       value: (choice) => [a.value(choice), b.value(choice)],
       move: (value) => [a.move((value as Array<unknown>)[0]), b.move((value as Array<unknown>)[1])],
       losses: a.losses + b.losses
@@ -173,8 +181,8 @@ const composites: ReadonlyArray<(kind: Kind) => Edit> = [
   }
 ]
 
-type Whole = Schema.Schema<unknown, unknown>
-const whole = ({ ast }: Schema.Schema.AnyNoContext): Whole => Schema.make(ast)
+type Whole = Schema.Codec<unknown, unknown>
+const whole = ({ ast }: Schema.Codec<unknown, unknown>): Whole => Schema.make(ast)
 
 /** A struct or class that becomes a class. */
 const instance = (kind: Kind): Edit => {
@@ -211,7 +219,10 @@ const tree = (kind: Kind): Edit => {
   const after: Whole = whole(Schema.Struct({
     children: Schema.Array(Schema.suspend(() => after)),
     next: Schema.Option(Schema.suspend(() => after)),
-    weight: Schema.optionalWith(Schema.Int, { default: () => 1 }),
+    weight: Schema.Int.pipe(
+      Schema.withDecodingDefaultType(Effect.succeed(1)),
+      Schema.withConstructorDefault(Effect.succeed(1))
+    ),
     label: whole(of.after)
   }))
   const value = (choice: Choice, depth: number): Tree => ({
@@ -242,7 +253,7 @@ const shuffled = <A>(choice: Choice, list: ReadonlyArray<A>): Array<A> => {
 
 type Fields = Array<readonly [string, Schema.Struct.Field]>
 const structOf = (choice: Choice, fields: Fields, tag: string | undefined) => {
-  const all = Object.fromEntries(shuffled(choice, fields)) as Record<string, Schema.Schema.AnyNoContext>
+  const all = Object.fromEntries(shuffled(choice, fields)) as Record<string, Schema.Codec<unknown, unknown>>
   return tag === undefined ? Schema.Struct(all) : Schema.TaggedStruct(tag, all)
 }
 
@@ -256,9 +267,15 @@ export const struct = (kind: Kind, tag?: string): Edit => {
     const of = edit(kind)
     const isOptional = choice.below(3, "optional") === 1
     const fate = of.losses > 0 ? "keep" : (["keep", "keep", "drop", "fill"] as const)[choice.below(4, "fate")]!
-    before.push([name, isOptional ? Schema.optionalWith(of.before, { exact: true }) : of.before])
+    before.push([name, isOptional ? Schema.optionalKey(of.before) : of.before])
     if (fate === "fill") {
-      after.push([name, Schema.optionalWith(Schema.NullOr(of.after), { default: () => null })])
+      after.push([
+        name,
+        Schema.NullOr(of.after).pipe(
+          Schema.withDecodingDefaultType(Effect.succeed(null)),
+          Schema.withConstructorDefault(Effect.succeed(null))
+        )
+      ])
     } else if (fate === "keep") {
       const staysRequired = !isOptional && choice.below(2, "stays required") === 1
       after.push([name, staysRequired ? of.after : Schema.optional(of.after)])
@@ -267,7 +284,15 @@ export const struct = (kind: Kind, tag?: string): Edit => {
   }
   if (choice.below(2, "new optional") === 1) after.push(["note", Schema.optional(Schema.String)])
   const isFilled = choice.below(2, "new with a default") === 1
-  if (isFilled) after.push(["count", Schema.optionalWith(Schema.Int, { default: () => 7 })])
+  if (isFilled) {
+    after.push([
+      "count",
+      Schema.Int.pipe(
+        Schema.withDecodingDefaultType(Effect.succeed(7)),
+        Schema.withConstructorDefault(Effect.succeed(7))
+      )
+    ])
+  }
   const isLost = lossy > 0 && choice.below(lossy, "new required") === 1
   if (isLost) after.push(["owner", Schema.String])
   const tagged = tag === undefined ? {} : { _tag: tag }
@@ -302,8 +327,8 @@ const union = (kind: Kind): Edit => {
   const after = members.slice(isLost ? 1 : 0).map(([, member]) => member.after)
   const added = Schema.TaggedStruct("Clear", { at: Schema.Int })
   return {
-    before: Schema.Union(...members.map(([, member]) => member.before)),
-    after: Schema.Union(...shuffled(choice, [...after, added])),
+    before: Schema.Union([...members.map(([, member]) => member.before)]),
+    after: Schema.Union([...shuffled(choice, [...after, added])]),
     value: (values) => members[values.below(members.length, "member")]![1].value(values),
     move: (value) => {
       const at = tags.indexOf((value as { _tag: string })._tag)

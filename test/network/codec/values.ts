@@ -1,15 +1,15 @@
 /** Generates Schemas with their values: valid ones, ones that decoding would change, and ones of another type. */
 import * as Chunk from "effect/Chunk"
-import * as Data from "effect/Data"
-import * as Either from "effect/Either"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
-import * as List from "effect/List"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { Prng } from "synod/core/Prng"
+import * as OldList from "../../old/List.js"
+import * as OldSchema from "../../old/Schema.js"
 
-type Any = Schema.Schema<unknown, unknown>
+type Any = Schema.Codec<unknown, unknown>
 
 export interface Kind {
   readonly schema: Any
@@ -20,23 +20,23 @@ export interface Kind {
 /** The first three have the same hash in Effect, and so have the next two. */
 export const keys = ["?u", "@j", "ak", "Xq", "yp", "7", "__proto__", "\ud800"]
 
-const kind = (schema: Schema.Schema.All, next: Kind["next"]): Kind => ({ schema: schema as Any, next })
+const kind = (schema: Schema.Top, next: Kind["next"]): Kind => ({ schema: schema as Any, next })
 
 const cast = <A>(before: unknown, otherwise: A): A => before === undefined ? otherwise : before as A
 
 export const kindOf = (random: Prng, depth: number): Kind => {
   const pick = <A>(...all: ReadonlyArray<A>): A => all[random.below(all.length)]!
-  const plain = (schema: Schema.Schema.All, ...all: ReadonlyArray<unknown>) => kind(schema, (_, f) => f(pick(...all)))
+  const plain = (schema: Schema.Top, ...all: ReadonlyArray<unknown>) => kind(schema, (_, f) => f(pick(...all)))
   if (depth === 0) {
     return pick(
       plain(Schema.String, "", "a", "\udc00", "\uFEFFa"),
       plain(Schema.Number, 0, -0, NaN, 1.5, 2 ** 60),
-      plain(Schema.NonNegativeInt, 0, 7, -1),
+      plain(Schema.Natural, 0, 7, -1),
       plain(Schema.NumberFromString, 0, -0, 3),
       plain(Schema.Boolean, true, false),
-      plain(Schema.Literal("x", 1), "x", 1),
+      plain(Schema.Literals(["x", 1]), "x", 1),
       plain(Schema.Date, new Date(0), new Date(5)),
-      plain(Schema.Uint8ArrayFromSelf, Uint8Array.of(1), Buffer.of(2)),
+      plain(Schema.Uint8Array, Uint8Array.of(1), Buffer.of(2)),
       plain(Schema.Unknown, null, [1, { b: 1, a: undefined }], Object.create(null))
     )
   }
@@ -68,16 +68,16 @@ export const kindOf = (random: Prng, depth: number): Kind => {
   const key = () => pick(...keys)
   return pick(
     kind(Schema.Struct(fields), record),
-    kind(Schema.Data(Schema.Struct(fields) as never), (before, leaf) => Data.struct(record(before, leaf) as object)),
+    kind(OldSchema.Data(Schema.Struct(fields) as never), (before, leaf) => (record(before, leaf) as object)),
     kind(Schema.Array(of), (before, leaf) => items(cast(before, []), leaf)),
     kind(Schema.Chunk(of), (before, leaf) => Chunk.fromIterable(items(cast(before, []), leaf))),
-    kind(Schema.List(of), (before, leaf) => List.cons(next(undefined, leaf), cast(before, List.empty()))),
-    kind(Schema.Tuple(of, other.schema), (_, leaf) => [next(undefined, leaf), other.next(undefined, leaf)]),
+    kind(OldSchema.List(of), (before, leaf) => OldList.cons(next(undefined, leaf), cast(before, OldList.empty()))),
+    kind(Schema.Tuple([of, other.schema]), (_, leaf) => [next(undefined, leaf), other.next(undefined, leaf)]),
     kind(Schema.NullOr(of), (before, leaf) => random.below(5) === 0 ? null : next(before ?? undefined, leaf)),
     kind(Schema.Option(of), (_, leaf) => Option.some(next(undefined, leaf))),
     kind(
-      Schema.Either({ left: of, right: of }),
-      (_, leaf) => pick<(one: unknown) => unknown>(Either.left, Either.right)(next(undefined, leaf))
+      Schema.Result(of, of),
+      (_, leaf) => pick<(one: unknown) => unknown>(Result.fail, Result.succeed)(next(undefined, leaf))
     ),
     kind(Schema.ReadonlySet(of), (before, leaf) => new Set(items(cast(before, []), leaf))),
     kind(Schema.HashSet(Schema.String), (before, leaf) => HashSet.add(cast(before, HashSet.empty()), leaf(key()))),
@@ -86,15 +86,15 @@ export const kindOf = (random: Prng, depth: number): Kind => {
       // the constructor of Effect 4 refuses a field of another type, whatever its options
       return Object.assign(Object.create(pick(Box, Crate).prototype), { b, a })
     }),
-    kind(Schema.Record({ key: Schema.String, value: of }), (before, leaf) => ({
+    kind(Schema.Record(Schema.String, of), (before, leaf) => ({
       ...cast(before, {}),
       [pick("b", "a", "7")]: next(undefined, leaf)
     })),
-    kind(Schema.ReadonlyMap({ key: Schema.String, value: of }), (before, leaf) => {
+    kind(Schema.ReadonlyMap(Schema.String, of), (before, leaf) => {
       const [all, at] = [new Map(cast<Map<string, unknown>>(before, new Map())), key()]
       return all.set(at, next(all.get(at), leaf))
     }),
-    ...[Schema.HashMap, Schema.HashMap, Schema.HashMapFromSelf].map((make) =>
+    ...[OldSchema.HashMap, OldSchema.HashMap, OldSchema.HashMapFromSelf].map((make) =>
       kind(make({ key: Schema.String, value: of }), (before, leaf) => {
         const [all, at] = [cast(before, HashMap.empty<string, unknown>()), key()]
         return HashMap.set(all, at, next(Option.getOrUndefined(HashMap.get(all, at)), leaf))
@@ -109,7 +109,7 @@ export const observed = (value: unknown): unknown => {
   const name = Object.getPrototypeOf(value)?.constructor?.name
   if (value instanceof Date) return [name, value.getTime()]
   if (Option.isOption(value)) return [value._tag, ...Option.toArray(value).map(observed)]
-  if (Either.isEither(value)) return [value._tag, observed(Either.merge(value))]
+  if (Result.isResult(value)) return [value._tag, observed(Result.merge(value))]
   return [
     name,
     Symbol.iterator in value ? Array.from(value as Iterable<unknown>, observed) : observed(Object.entries(value))

@@ -16,6 +16,7 @@ import * as ObservedRemoveSet from "synod/protocols/crdt/ObservedRemoveSet"
 import * as TwoPhaseSet from "synod/protocols/crdt/TwoPhaseSet"
 import { Encoder } from "../../../src/lab/checker/internal/space/Encoder.js"
 import { fromPlain, toPlain } from "../../../src/lab/checker/internal/space/plainValue.js"
+import * as OldSchema from "../../old/Schema.js"
 import { seedsTo } from "../../scale.js"
 import { growthOf } from "../work.js"
 
@@ -171,7 +172,7 @@ describe("a large value acts like a plain one", () => {
 
   it("for codecs", () => {
     const codec = Codec.fromSchema(
-      Schema.ReadonlyMapFromSelf({ key: Schema.Number, value: Schema.ReadonlySetFromSelf(Schema.Number) })
+      OldSchema.ReadonlyMapFromSelf({ key: Schema.Number, value: OldSchema.ReadonlySetFromSelf(Schema.Number) })
     )
     expect(Codec.encodeSync(codec, large)).toEqual(Codec.encodeSync(codec, plain))
   })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as NodeId from "synod/core/NodeId"
 import * as Prng from "synod/core/Prng"
 import * as Swim from "synod/protocols/failure-detector/Swim"

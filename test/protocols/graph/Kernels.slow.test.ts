@@ -3,7 +3,7 @@
  * shape.
  */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Generators from "synod/protocols/graph/Generators"
 import type { Graph } from "synod/protocols/graph/Graph"
 import * as Match from "synod/protocols/graph/Match"

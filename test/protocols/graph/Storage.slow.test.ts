@@ -1,6 +1,6 @@
 /** How graphs are read, stored and divided. */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Generators from "synod/protocols/graph/Generators"
 import type { Graph } from "synod/protocols/graph/Graph"
 import { indexOf, make } from "synod/protocols/graph/Graph"

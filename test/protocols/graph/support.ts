@@ -1,5 +1,5 @@
 /** Runs graph algorithms in several parts, in one thread. */
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import type { Column, Data } from "synod/protocols/graph/Computation"
 import { joined, run } from "synod/protocols/graph/Computation"
 import type { Graph } from "synod/protocols/graph/Graph"

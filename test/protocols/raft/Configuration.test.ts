@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import type { NodeId } from "../../../src/core/NodeId.js"
 import * as Id from "../../../src/core/NodeId.js"
 import * as Quorum from "../../../src/core/Quorum.js"

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { Log } from "synod/core/Log"
 import type { Vocabulary as MultiPaxosWords } from "synod/lab/catalogue/scenarios/MultiPaxosKeyValue"
 import type { Vocabulary as RaftWords } from "synod/lab/catalogue/scenarios/RaftKeyValue"

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Canonical from "synod/core/Canonical"
 import * as Sessions from "synod/protocols/replication/Sessions"
 import { scaled } from "../../scale.js"

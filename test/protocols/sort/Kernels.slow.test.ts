@@ -1,6 +1,6 @@
 /** The sort kernels in WebAssembly agree with plain JavaScript. */
 import { assert, describe, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import { Buffer } from "node:buffer"
 import * as Prng from "../../../src/core/Prng.js"
 import type { KindName } from "../../../src/protocols/sort/Kinds.js"

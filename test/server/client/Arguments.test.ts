@@ -1,7 +1,7 @@
 /** Law: an operation with a wrong argument fails alone, before anything is sent. */
-import { HttpClient, HttpClientError, HttpClientResponse } from "@effect/platform"
 import { expect, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
+import { HttpClient, HttpClientError, HttpClientResponse } from "effect/http"
 import { Client } from "synod/client"
 
 const connect = (answer: () => Response | undefined) =>
@@ -18,7 +18,7 @@ const connect = (answer: () => Response | undefined) =>
     return { bodies, client: yield* Effect.provideService(made, HttpClient.HttpClient, http) }
   })
 
-it.scoped("a wrong argument fails only its own operation", () =>
+it.effect("a wrong argument fails only its own operation", () =>
   Effect.gen(function*() {
     const { bodies, client } = yield* connect(() => Response.json({ outcomes: [{ _tag: "Put", key: "k" }] }))
     for (const wrong of [undefined, null, Number.NaN, 1.5, 1n, true, {}, [], Symbol("k"), () => "k"] as Array<never>) {
@@ -50,7 +50,7 @@ it.scoped("a wrong argument fails only its own operation", () =>
     }
   }))
 
-it.scoped("a stream whose query is refused fails at once with the cause", () =>
+it.effect("a stream whose query is refused fails at once with the cause", () =>
   Effect.gen(function*() {
     const refusal = { _tag: "BadRequest", executed: false, message: "too long" }
     const { client } = yield* connect(() => Response.json(refusal, { status: 400 }))
@@ -60,7 +60,7 @@ it.scoped("a stream whose query is refused fails at once with the cause", () =>
     })
   }))
 
-it.scoped("a lost connection of plain HTTP names the slips that cause it", () =>
+it.effect("a lost connection of plain HTTP names the slips that cause it", () =>
   Effect.gen(function*() {
     const { client } = yield* connect(() => undefined)
     expect((yield* Effect.flip(client.put("k", "v"))).message).toContain("HTTPS")

@@ -5,7 +5,7 @@ import { build } from "esbuild"
 import * as Http from "node:http"
 import type * as Net from "node:net"
 import { fileURLToPath } from "node:url"
-import { edition } from "synod/edition/Schemas"
+import { edition } from "synod/network/codec/tree/Schemas"
 import { chromium, skipped, visit } from "../../lab/explorer/chromium.js"
 import { quiet } from "../../services/support.js"
 import { serveStore } from "../realStore.js"
@@ -74,7 +74,7 @@ const serve = (script: string, port: number) => {
     }
   })
   return Effect.acquireRelease(
-    Effect.async<{ readonly port: number; readonly report: () => string }>((resume) => {
+    Effect.callback<{ readonly port: number; readonly report: () => string }>((resume) => {
       server.listen(
         0,
         "127.0.0.1",
@@ -86,7 +86,7 @@ const serve = (script: string, port: number) => {
 }
 
 describe(`a client in a browser${skipped}`, () => {
-  it.scopedLive.skipIf(chromium === undefined)("writes, reads, locks and watches", () =>
+  it.live.skipIf(chromium === undefined)("writes, reads, locks and watches", () =>
     quiet(Effect.gen(function*() {
       const node = yield* serveStore()
       const { port, report } = yield* serve(yield* bundle, node.port)

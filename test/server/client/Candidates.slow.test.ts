@@ -1,8 +1,10 @@
 /** Holders and candidates, on virtual time, with a simulated member. */
-import { HttpClient, HttpClientError, HttpClientResponse } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Logger, LogLevel, Random, TestClock } from "effect"
+import { Effect, Fiber, References } from "effect"
+import { HttpClient, HttpClientError, HttpClientResponse } from "effect/http"
+import { TestClock } from "effect/testing"
 import { Client, ClientError } from "synod/client"
+import * as OldRandom from "../../old/Random.js"
 import { seedsTo } from "../../scale.js"
 
 /** A member that grants each lock at once, and renews each lease. */
@@ -37,10 +39,10 @@ const connect = Effect.gen(function*() {
 
 const pass = (seconds: number) => Effect.replicateEffect(TestClock.adjust("500 millis"), 2 * seconds)
 
-const quiet = Logger.withMinimumLogLevel(LogLevel.Error)
+const quiet = Effect.provideService(References.MinimumLogLevel, "Error")
 
 describe("a candidate", () => {
-  it.scoped("law: stops when its claim or its cluster is gone, and leads again", () =>
+  it.effect("law: stops when its claim or its cluster is gone, and leads again", () =>
     quiet(Effect.gen(function*() {
       const { client, member } = yield* connect
       const running = new Set<number>()
@@ -50,14 +52,14 @@ describe("a candidate", () => {
           () => Effect.never,
           () => Effect.delay(Effect.sync(() => running.delete(token)), "1 second")
         )
-      const candidate = yield* Effect.fork(client.elections.whileLeading("boss", "me", body, { ttl: "3 seconds" }))
+      const candidate = yield* Effect.forkChild(client.elections.whileLeading("boss", "me", body, { ttl: "3 seconds" }))
       yield* pass(2)
       for (const seed of seedsTo(2, 4)) {
         const [before] = running
         if (seed % 2 === 0) member.claims.clear()
         else {
           member.isDown = true
-          yield* pass(yield* Random.make(seed).nextIntBetween(8, 14))
+          yield* pass(yield* OldRandom.make(seed).nextIntBetween(8, 14))
           assert.strictEqual(running.size, 0)
           member.isDown = false
         }
@@ -67,17 +69,17 @@ describe("a candidate", () => {
         }
         assert.isAbove([...running][0]!, before!)
       }
-      yield* Fiber.interruptFork(candidate)
+      yield* Effect.sync(() => candidate.interruptUnsafe())
       yield* pass(2)
     })))
 
-  it.scoped(
+  it.effect(
     "waits while a full store refuses its lease",
     () =>
       quiet(Effect.gen(function*() {
         const { client, member } = yield* connect
         member.refusal = "Full"
-        const candidate = yield* Effect.fork(client.elections.whileLeading("boss", "me", Effect.succeed("led")))
+        const candidate = yield* Effect.forkChild(client.elections.whileLeading("boss", "me", Effect.succeed("led")))
         yield* pass(3)
         member.refusal = ""
         yield* pass(2)
@@ -85,18 +87,20 @@ describe("a candidate", () => {
       }))
   )
 
-  it.scoped("gives up after its own timeout", () =>
+  it.effect("gives up after its own timeout", () =>
     quiet(Effect.gen(function*() {
       const { client, member } = yield* connect
       member.isDown = true
-      const candidate = yield* Effect.fork(Effect.flip(client.elections.campaign("boss", "me", { timeout: 3_000 })))
+      const candidate = yield* Effect.forkChild(
+        Effect.flip(client.elections.campaign("boss", "me", { timeout: 3_000 }))
+      )
       yield* pass(2)
-      assert.isNull(candidate.unsafePoll())
+      assert.isUndefined(candidate.pollUnsafe())
       yield* pass(6)
       assert.instanceOf(yield* Fiber.join(candidate), ClientError.Unavailable)
     })))
 
-  it.scoped("fails if its body has lost another lock", () =>
+  it.effect("fails if its body has lost another lock", () =>
     Effect.gen(function*() {
       const { client } = yield* connect
       const lost = new ClientError.LockLost({ key: "other", token: 1 })

@@ -1,7 +1,8 @@
-import { FetchHttpClient } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
-import { Deferred, Effect, Either, Fiber, Option, Stream } from "effect"
+import { Deferred, Effect, Fiber, Option, Result, Stream } from "effect"
+import { FetchHttpClient } from "effect/http"
 import { Client, ClientError } from "synod/client"
+import * as OldStream from "../../old/Stream.js"
 import { quiet } from "../../services/support.js"
 import { serveStore } from "../realStore.js"
 
@@ -13,7 +14,7 @@ const connect = Effect.gen(function*() {
 })
 
 describe("a client over HTTP", () => {
-  it.scopedLive("behaves like the store of a member", () =>
+  it.live("behaves like the store of a member", () =>
     quiet(Effect.gen(function*() {
       const { client } = yield* connect
       assert.deepEqual(yield* client.get("a"), Option.none())
@@ -45,14 +46,14 @@ describe("a client over HTTP", () => {
       assert.instanceOf(yield* Effect.flip(client.leases.keepAlive(lease)), ClientError.LeaseNotFound)
     })))
 
-  it.scopedLive("combines many simultaneous operations in few requests, each with its own outcome", () =>
+  it.live("combines many simultaneous operations in few requests, each with its own outcome", () =>
     quiet(Effect.gen(function*() {
       const { ask, client } = yield* connect
       const keys = Array.from({ length: 300 }, (_, i) => i === 7 ? "" : i === 8 ? "k".repeat(1_025) : `${i}`)
-      const outcomes = yield* Effect.forEach(keys, (key) => Effect.either(client.put(key, key)), {
+      const outcomes = yield* Effect.forEach(keys, (key) => Effect.result(client.put(key, key)), {
         concurrency: "unbounded"
       })
-      const refused = outcomes.flatMap((outcome, i) => Either.isLeft(outcome) ? [[i, outcome.left._tag]] : [])
+      const refused = outcomes.flatMap((outcome, i) => Result.isFailure(outcome) ? [[i, outcome.failure._tag]] : [])
       assert.deepEqual(refused, [[7, "BadRequest"], [8, "BadRequest"]])
       const requests = /method="POST",status="200"} (\d+)/.exec((yield* ask("GET", "/metrics")).text)![1]
       assert.isAtMost(Number(requests), 3)
@@ -61,7 +62,7 @@ describe("a client over HTTP", () => {
       assert.lengthOf((yield* client.list("")).entries, 1_198, "several pages")
     })))
 
-  it.scopedLive("holds locks exclusively, with growing tokens, in the order of the requests", () =>
+  it.live("holds locks exclusively, with growing tokens, in the order of the requests", () =>
     quiet(Effect.gen(function*() {
       const { client } = yield* connect
       const tokens: Array<number> = []
@@ -70,7 +71,7 @@ describe("a client over HTTP", () => {
         Effect.gen(function*() {
           assert.strictEqual(++inside, 1)
           tokens.push(token)
-          yield* Effect.yieldNow()
+          yield* Effect.yieldNow
           inside--
         }))
       yield* Effect.all(Array.from({ length: 8 }, () => enter), { concurrency: "unbounded" })
@@ -87,17 +88,17 @@ describe("a client over HTTP", () => {
       assert.isNull((yield* client.locks.look("a")).holder)
     })))
 
-  it.scopedLive("interrupts the body after losing its lock, and leads again after losing the leadership", () =>
+  it.live("interrupts the body after losing its lock, and leads again after losing the leadership", () =>
     quiet(Effect.gen(function*() {
       const { client, store } = yield* connect
       const entered = yield* Deferred.make<number>()
       let isInterrupted = false
       const body = ({ token }: Client.Lock) =>
-        Effect.onInterrupt(Effect.zipRight(Deferred.succeed(entered, token), Effect.never), () =>
+        Effect.onInterrupt(Effect.andThen(Deferred.succeed(entered, token), Effect.never), () =>
           Effect.sync(() => {
             isInterrupted = true
           }))
-      const holder = yield* Effect.fork(Effect.flip(client.locks.withLock("a", body)))
+      const holder = yield* Effect.forkChild(Effect.flip(client.locks.withLock("a", body)))
       const token = yield* Deferred.await(entered)
       const { lease } = (yield* client.locks.look("a")).holder!
       yield* store.leases.revoke(lease)
@@ -106,14 +107,14 @@ describe("a client over HTTP", () => {
       const seen: Array<Client.Leader> = []
       yield* Effect.forkScoped(
         client.elections.observe("boss").pipe(
-          Stream.filterMap((leader) => leader),
+          OldStream.filterMap((leader) => leader),
           Stream.runForEach((leader) => Effect.sync(() => seen.push(leader)))
         )
       )
       let last = 0
       const led = yield* client.elections.whileLeading("boss", "me", ({ token }) =>
         Effect.gen(function*() {
-          yield* Effect.repeat(Effect.yieldNow(), { until: () => seen.at(-1)?.token === token })
+          yield* Effect.repeat(Effect.yieldNow, { until: () => seen.at(-1)?.token === token })
           assert.strictEqual(seen.at(-1)?.value, "me")
           if (last > 0) return token > last
           last = token

@@ -1,12 +1,12 @@
-import * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientResponse from "@effect/platform/HttpClientResponse"
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientResponse from "effect/http/HttpClientResponse"
 import * as Stream from "effect/Stream"
 import * as Client from "../../../src/server/client/Client.js"
 import { going } from "../../virtualTime.js"
 
-it.scoped("a watch reports compacted revisions after one round, also if most members are silent", () =>
+it.effect("a watch reports compacted revisions after one round, also if most members are silent", () =>
   going(
     Effect.gen(function*() {
       const asked: Array<string> = []
@@ -27,7 +27,7 @@ it.scoped("a watch reports compacted revisions after one round, also if most mem
 
 type Greeting = readonly [revision: number, cluster?: string, history?: string]
 
-it.scoped.each<{ from?: number; members: Array<Greeting>; outcome: string }>([
+it.effect.each<{ from?: number; members: Array<Greeting>; outcome: string }>([
   { members: [[5], [0]], outcome: "from revision 5 to 0" },
   { from: 6, members: [[5, "x"], [4, "x"]], outcome: "from revision 5 to 4" },
   { members: [[5, "x"], [5], [5, "y"]], outcome: "has reached cluster y" },

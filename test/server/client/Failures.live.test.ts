@@ -1,7 +1,7 @@
 /** What was never sent is not executed, each error has its cause, and nothing waits for what time cannot cure. */
-import { FetchHttpClient, HttpClient, HttpClientError, HttpClientResponse } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Option, Stream } from "effect"
+import { FetchHttpClient, HttpClient, HttpClientError, HttpClientResponse } from "effect/http"
 import { inspect } from "node:util"
 import { Client } from "synod/client"
 import * as NodeHttp from "synod/client/NodeHttp"
@@ -30,7 +30,7 @@ const failuresOf = (client: Client.ClientService) =>
 
 describe("a failure of TLS", () => {
   const trusting = NodeHttp.layer({ ca: loopback.cert })
-  it.scopedLive.each([
+  it.live.each([
     { name: "an untrusted server", certificates: loopback, http: NodeHttp.layer(), says: /certificate/ },
     { name: "an untrusted server, by fetch", certificates: loopback, http: FetchHttpClient.layer, says: /certificate/ },
     { name: "another host", certificates: member, http: NodeHttp.layer({ ca: authority }), says: /cert/ },
@@ -63,7 +63,7 @@ describe("a failure of TLS", () => {
       }))
   )
 
-  it.scopedLive("at one member sends a write to the next one", () =>
+  it.live("at one member sends a write to the next one", () =>
     quiet(Effect.gen(function*() {
       const { origin, port, store } = yield* serveStore()
       const client = yield* connect({ endpoints: [`https://127.0.0.1:${port}`, origin] }, trusting)
@@ -88,7 +88,7 @@ const simulated = (answer: () => Response | object, token?: string) =>
   )
 
 describe("a client", () => {
-  it.scoped.each(["hidden\nlines", "hidden\0", "hidden-€"])(
+  it.effect.each(["hidden\nlines", "hidden\0", "hidden-€"])(
     "sends nothing with the malformed token %j",
     (token) =>
       Effect.gen(function*() {
@@ -100,7 +100,7 @@ describe("a client", () => {
       })
   )
 
-  it.scoped.each([
+  it.effect.each([
     { cause: { code: "ETIMEDOUT", syscall: "connect" }, is: "Unavailable" },
     { cause: { errors: [{ code: "ECONNREFUSED" }, { code: "CERT_HAS_EXPIRED" }] }, is: "Unavailable" },
     { cause: { code: "EHOSTUNREACH", syscall: "read" }, is: "OutcomeUnknown" },
@@ -115,7 +115,7 @@ describe("a client", () => {
       100
     ))
 
-  it.scoped.each([
+  it.effect.each([
     { name: "a page", answer: () => new Response("<html>\n\n"), fails: true },
     { name: "status 404", answer: () => new Response("", { status: 404 }), fails: true },
     { name: "closed connections", answer: () => ({ code: "ECONNRESET" }), fails: true },

@@ -1,7 +1,7 @@
 /** A `synod node` refuses the writes that a client makes in the body of a lock that it has lost. */
-import { FetchHttpClient } from "@effect/platform"
 import { expect, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Option } from "effect"
+import { FetchHttpClient } from "effect/http"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import process from "node:process"
@@ -31,7 +31,7 @@ const start = Effect.gen(function*() {
 const put = (value) => ({ _tag: "Put", key: "k", value })
 const ifValue = (value) => [{ key: "k", target: "value", value }]
 
-it.scopedLive("no kind of write takes effect after a claim around it has ended", () =>
+it.live("no kind of write takes effect after a claim around it has ended", () =>
   Effect.gen(function*() {
     const { client, depose, other } = yield* start
     const writes = [
@@ -45,20 +45,20 @@ it.scopedLive("no kind of write takes effect after a claim around it has ended",
     for (const write of writes) {
       for (const key of ["outer", "inner"]) {
         const outcome = yield* Deferred.make()
-        const body = Effect.uninterruptible(Effect.zipRight(depose(key), Effect.intoDeferred(write, outcome)))
-        const held = client.locks.withLock("outer", client.locks.withLock("inner", Effect.zipRight(body, Effect.never)))
+        const body = Effect.uninterruptible(Effect.andThen(depose(key), Deferred.into(write, outcome)))
+        const held = client.locks.withLock("outer", client.locks.withLock("inner", Effect.andThen(body, Effect.never)))
         expect(yield* Effect.flip(held)).toMatchObject({ _tag: "LockLost", key })
-        expect(yield* Effect.merge(Deferred.await(outcome))).toMatchObject({ _tag: "LockLost", key })
+        expect(yield* Effect.catch(Deferred.await(outcome), Effect.succeed)).toMatchObject({ _tag: "LockLost", key })
         expect(yield* other.get("k")).toEqual(Option.some("old"))
       }
     }
 
     let terms = 0
-    const lead = () => ++terms > 1 ? client.get("k") : Effect.zipRight(depose("boss"), client.put("k", "late"))
+    const lead = () => ++terms > 1 ? client.get("k") : Effect.andThen(depose("boss"), client.put("k", "late"))
     expect(yield* client.elections.whileLeading("boss", "me", lead)).toEqual(Option.some("old"))
   }), 120_000)
 
-it.scopedLive("writes under a lock have the results that they have outside of it", () =>
+it.live("writes under a lock have the results that they have outside of it", () =>
   Effect.gen(function*() {
     const { client } = yield* start
     const transact = (one) => Effect.map(client.transact(one), ({ results, succeeded }) => ({ results, succeeded }))
@@ -79,30 +79,30 @@ it.scopedLive("writes under a lock have the results that they have outside of it
       Effect.mapError(client.transact(null), ({ _tag }) => _tag),
       Effect.forEach(Array.from({ length: 200 }), (_, i) => client.put(`many/${i}`, ""), { concurrency: "unbounded" }),
       client.put("k", "old")
-    ], Effect.merge)
+    ], Effect.catch(Effect.succeed))
     // the first round has a key from before the store kept revisions
     expect(yield* client.locks.withLock("x", all)).toEqual(yield* all)
   }), 120_000)
 
-it.scopedLive("a fiber that outlives the body writes on, unless the lock was lost", () =>
+it.live("a fiber that outlives the body writes on, unless the lock was lost", () =>
   Effect.gen(function*() {
     const { client, depose, other } = yield* start
     const outliving = (end, write) =>
       Effect.gen(function*() {
         const [isOver, forked] = [yield* Deferred.make(), yield* Deferred.make()]
-        const fork = Effect.intoDeferred(Effect.forkDaemon(Effect.zipRight(Deferred.await(isOver), write)), forked)
-        yield* Effect.ignore(client.locks.withLock("x", Effect.zipRight(fork, end)))
+        const fork = Deferred.into(Effect.forkDetach(Effect.andThen(Deferred.await(isOver), write)), forked)
+        yield* Effect.ignore(client.locks.withLock("x", Effect.andThen(fork, end)))
         yield* Deferred.succeed(isOver, true)
         return yield* Effect.isSuccess(Fiber.join(yield* Deferred.await(forked)))
       })
-    const loss = Effect.zipRight(depose("x"), Effect.never)
+    const loss = Effect.andThen(depose("x"), Effect.never)
     expect(yield* outliving(Effect.void, client.put("k", "1"))).toBe(true)
     expect(yield* outliving(loss, client.put("k", "2"))).toBe(false)
     expect(yield* outliving(loss, client.locks.withLock("x", client.put("k", "3")))).toBe(true)
     expect(yield* outliving(loss, other.put("k", "4"))).toBe(true)
   }), 120_000)
 
-it.scopedLive("concurrent upserts of one holder all succeed", () =>
+it.live("concurrent upserts of one holder all succeed", () =>
   Effect.gen(function*() {
     const { client } = yield* start
     const put = (value) => [{ _tag: "Put", key: "absent", value }]

@@ -1,7 +1,7 @@
 /** Batches through `NodeHttp`, and what the client makes of each answer. */
-import { HttpClient, HttpClientRequest } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Deferred, Effect, Either, Exit, Fiber, identity, Layer, Option, Scope } from "effect"
+import { Context, Deferred, Effect, Exit, Fiber, identity, Layer, Option, Result, Scope } from "effect"
+import { HttpClient, HttpClientRequest } from "effect/http"
 import * as Http from "node:http"
 import type { AddressInfo } from "node:net"
 import { Client } from "synod/client"
@@ -32,7 +32,7 @@ const serve = (respond: Respond) =>
       respond(response)
     })
     yield* Effect.acquireRelease(
-      Effect.async<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
+      Effect.callback<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
       () => Effect.sync(() => server.close().closeAllConnections())
     )
     return { origin: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, requests }
@@ -51,7 +51,7 @@ const cutOff: Respond = (response) =>
   void response.writeHead(200, { "content-length": 100 }).write("{", () => response.destroy())
 
 describe("batches through NodeHttp", () => {
-  it.scopedLive.each<{ readonly name: string; readonly respond: Respond; readonly is: string }>([
+  it.live.each<{ readonly name: string; readonly respond: Respond; readonly is: string }>([
     { name: "outcomes", respond: answer(200, `{"outcomes":[true]}`), is: "done" },
     { name: "many chunks", respond: answer(200, `{"outcomes":[true]${" ".repeat(500_000)}}`), is: "done" },
     { name: "no JSON", respond: answer(200, "<html>"), is: "OutcomeUnknown Unreadable" },
@@ -76,13 +76,13 @@ describe("batches through NodeHttp", () => {
       })
   )
 
-  it.scopedLive("reports that nothing was executed if no member listens", () =>
+  it.live("reports that nothing was executed if no member listens", () =>
     Effect.gen(function*() {
       const client = yield* connect({ endpoints: [`http://127.0.0.1:${yield* Effect.promise(freePort)}`] })
       assert.strictEqual(yield* outcomeOf(client), "Unavailable Unreachable")
     }))
 
-  it.scopedLive("passes the middleware of a derived HttpClient", () =>
+  it.live("passes the middleware of a derived HttpClient", () =>
     Effect.gen(function*() {
       const { origin, requests } = yield* serve(answer(200, `{"outcomes":[true]}`))
       const marking = HttpClient.mapRequest(HttpClientRequest.setHeader("mark", "1"))
@@ -90,17 +90,17 @@ describe("batches through NodeHttp", () => {
       assert.deepInclude(requests[0]!.headers, { mark: "1" })
     }))
 
-  it.scopedLive("closes the connection of a request that is given up, and fails after its layer has closed", () =>
+  it.live("closes the connection of a request that is given up, and fails after its layer has closed", () =>
     Effect.gen(function*() {
       const [arrived, left] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
       const { origin } = yield* serve((response) => {
-        response.on("close", () => Deferred.unsafeDone(left, Effect.void))
-        Deferred.unsafeDone(arrived, Effect.void)
+        response.on("close", () => Deferred.doneUnsafe(left, Effect.void))
+        Deferred.doneUnsafe(arrived, Effect.void)
       })
       const [ofLayer, ofClient] = [yield* Scope.make(), yield* Scope.make()]
       const context = yield* Layer.buildWithScope(NodeHttp.layer(), ofLayer)
       const make = Effect.provide(Client.make({ endpoints: [origin] }), context)
-      const outcome = yield* Effect.fork(outcomeOf(yield* Scope.extend(make, ofClient)))
+      const outcome = yield* Effect.forkChild(outcomeOf(yield* Scope.provide(make, ofClient)))
       yield* Deferred.await(arrived)
       yield* Scope.close(ofClient, Exit.void)
       yield* Deferred.await(left)
@@ -109,11 +109,11 @@ describe("batches through NodeHttp", () => {
       assert.strictEqual(yield* outcomeOf(yield* make), "OutcomeUnknown ConnectionLost")
     }))
 
-  it.scopedLive("reaches a member that asks for a token and a certificate", () =>
+  it.live("reaches a member that asks for a token and a certificate", () =>
     quiet(Effect.gen(function*() {
       const token = "shop-shop-shop-shop"
       const grants = [{ role: "write", prefix: "stock/" }]
-      const tokens = Either.getOrThrow(Tokens.parse(JSON.stringify([{ name: "shop", token, grants }])))
+      const tokens = Result.getOrThrow(Tokens.parse(JSON.stringify([{ name: "shop", token, grants }])))
       const { port } = yield* serveStore({}, { tokens, certificates: { ...loopback, ca: authority } })
       const endpoints = [`https://127.0.0.1:${port}`]
       const client = yield* connect({ endpoints, token }, identity, { ...member, ca: loopback.cert })

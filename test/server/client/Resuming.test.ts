@@ -1,13 +1,14 @@
 /** `park` and `resumeHere`, compared with their twin: `Effect.async`. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, FiberId, Scheduler } from "effect"
+import { Effect, Exit, Scheduler } from "effect"
 import { currentCaller, park, resumeHere } from "synod/server/client/internal/callers"
+import * as OldScheduler from "../../old/Scheduler.js"
 
 type Step = "answer" | "interrupt" | "pause"
 type Answer = (exit: Exit.Exit<number>) => void
 type Wait = (register: (answer: Answer) => void) => Effect.Effect<number>
 
-const twin: Wait = (register) => Effect.async((resume) => void register(resume))
+const twin: Wait = (register) => Effect.callback((resume) => void register(resume))
 
 const parked: Wait = (register) =>
   park((resume) => {
@@ -24,11 +25,11 @@ const story = async (steps: ReadonlyArray<Step>, isInterruptible: boolean, wait:
   const fiber = Effect.runFork(Effect.ensuring(body, ask("finalizer")))
   let answers = 0
   for (const step of [...steps, "pause", "answer", "pause", "answer", "pause"]) {
-    if (step === "interrupt") fiber.unsafeInterruptAsFork(FiberId.none)
+    if (step === "interrupt") fiber.interruptUnsafe()
     else if (step === "pause") await new Promise(setImmediate)
     else waiting.shift()?.(Exit.succeed(++answers))
   }
-  return { seen, isInterrupted: Exit.isInterrupted(fiber.unsafePoll()!) }
+  return { seen, isInterrupted: Exit.hasInterrupts(fiber.pollUnsafe()!) }
 }
 
 const answered = (scheduler: Scheduler.Scheduler) => {
@@ -52,11 +53,11 @@ describe("a caller of a batch", () => {
   })
 
   it("runs at once, unless it has a scheduler of its own", () => {
-    assert.deepEqual(answered(Scheduler.defaultScheduler).unsafePoll(), Exit.succeed(1))
-    const scheduler = new Scheduler.ControlledScheduler()
+    assert.deepEqual(answered(Scheduler.Scheduler.defaultValue()).pollUnsafe(), Exit.succeed(1))
+    const scheduler = new OldScheduler.ControlledScheduler()
     const fiber = answered(scheduler)
-    assert.isNull(fiber.unsafePoll())
+    assert.isUndefined(fiber.pollUnsafe())
     scheduler.step()
-    assert.deepEqual(fiber.unsafePoll(), Exit.succeed(1))
+    assert.deepEqual(fiber.pollUnsafe(), Exit.succeed(1))
   })
 })

@@ -1,9 +1,9 @@
 /** Tests which operations a client repeats, on virtual time, with simulated members. */
-import { HttpClient, HttpClientError, HttpClientResponse } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
-import type { Clock } from "effect"
-import { Config, ConfigProvider, Effect, Either, Fiber, Option, Stream } from "effect"
+import { Clock, Config, ConfigProvider, Effect, Fiber, Option, Result, Stream } from "effect"
+import { HttpClient, HttpClientError, HttpClientResponse } from "effect/http"
 import { Client } from "synod/client"
+import * as OldConfig from "../../old/Config.js"
 import { adjust } from "../../virtualTime.js"
 
 interface Asked {
@@ -60,13 +60,17 @@ const each = (outcome: unknown) => ({ operations }: Asked) => json({ outcomes: o
 /** Runs an effect while virtual time advances. */
 const passing = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.gen(function*() {
-    const fiber = yield* Effect.fork(effect)
-    for (let i = 0; i < 200 && Option.isNone(yield* Fiber.poll(fiber)); i++) yield* adjust("100 millis")
+    const fiber = yield* Effect.forkChild(effect)
+    for (
+      let i = 0;
+      i < 200 && Option.isNone(yield* Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())));
+      i++
+    ) yield* adjust("100 millis")
     return yield* Fiber.join(fiber)
   })
 
 describe("the options of a client", () => {
-  it.scoped("come from the configuration, and an invalid address is named", () =>
+  it.effect("come from the configuration, and an invalid address is named", () =>
     Effect.gen(function*() {
       const authorized: Array<string | undefined> = []
       const http = HttpClient.make((request, url) => {
@@ -74,16 +78,20 @@ describe("the options of a client", () => {
         return Effect.succeed(HttpClientResponse.fromWeb(request, json({ outcomes: [{ _tag: "Get", key: "k" }] })))
       })
       const layer = Client.layerConfig({
-        endpoints: Config.array(Config.string(), "SYNOD_ENDPOINTS"),
-        token: Config.redacted("SYNOD_TOKEN"),
+        endpoints: OldConfig.array(Config.String(), "SYNOD_ENDPOINTS"),
+        token: Config.Redacted("SYNOD_TOKEN"),
         insecurePlainHttp: Config.succeed(true)
       })
       const get = (endpoints: string) =>
         Client.get("k").pipe(
           Effect.provide(layer),
           Effect.provideService(HttpClient.HttpClient, http),
-          Effect.withConfigProvider(
-            ConfigProvider.fromMap(new Map([["SYNOD_ENDPOINTS", endpoints], ["SYNOD_TOKEN", "secret"]]))
+          Effect.provideService(
+            ConfigProvider.ConfigProvider,
+            ConfigProvider.fromEnvRecord(
+              Object.fromEntries(new Map([["SYNOD_ENDPOINTS", endpoints], ["SYNOD_TOKEN", "secret"]])),
+              { preserveEmptyStrings: true }
+            )
           )
         )
       assert.deepEqual(yield* get("https://a:1,https://b:1"), Option.none())
@@ -103,7 +111,7 @@ describe("the options of a client", () => {
 })
 
 describe("a change that is repeated", () => {
-  it.scoped("keeps the unknown outcome of its first attempt when the later ones are refused", () =>
+  it.effect("keeps the unknown outcome of its first attempt when the later ones are refused", () =>
     Effect.gen(function*() {
       for (const [first, expected] of [[json(unknown, 504), "OutcomeUnknown"], [undefined, "Unavailable"]] as const) {
         const { client } = yield* connect((_, count) => count === 1 && first || json(unavailable("NoLeader"), 503))
@@ -113,7 +121,7 @@ describe("a change that is repeated", () => {
 })
 
 describe("simultaneous operations", () => {
-  it.scoped("share one request, and many reads are divided between two", () =>
+  it.effect("share one request, and many reads are divided between two", () =>
     Effect.gen(function*() {
       const sizesOf = (operations: number, kind: "get" | "put" = "get") =>
         Effect.gen(function*() {
@@ -130,7 +138,7 @@ describe("simultaneous operations", () => {
 })
 
 describe("a request that needs only values", () => {
-  it.scoped("asks for short outcomes, and refuses those that do not fit", () =>
+  it.effect("asks for short outcomes, and refuses those that do not fit", () =>
     Effect.gen(function*() {
       const short = { Get: "1", Put: true, Delete: false } as { readonly [tag: string]: unknown }
       const { asked, client } = yield* connect(({ accept, operations }) => {
@@ -156,7 +164,7 @@ describe("a request that needs only values", () => {
 })
 
 describe("short gets", () => {
-  it.scoped("are sent from the first request on", () =>
+  it.effect("are sent from the first request on", () =>
     Effect.gen(function*() {
       const { asked, client } = yield* connect((asked) => {
         const type = { "content-type": "application/vnd.synod.short+json" }
@@ -172,17 +180,17 @@ describe("a client with several members", () => {
     Effect.gen(function*() {
       let waiting = 0
       const count = (by: number) => Effect.sync(() => waiting += by)
-      const clock = Object.assign(Object.create(yield* Effect.clock) as Clock.Clock, {
+      const clock = Object.assign(Object.create(yield* Clock.Clock) as Clock.Clock, {
         sleep: () => Effect.acquireUseRelease(count(1), () => Effect.never, () => count(-1))
       })
-      const ask = Effect.flatMap(connect(done), ({ client }) => Effect.zipRight(client.get("a"), Effect.yieldNow()))
+      const ask = Effect.flatMap(connect(done), ({ client }) => Effect.andThen(client.get("a"), Effect.yieldNow))
       yield* Effect.scoped(Effect.tap(ask, () => Effect.sync(() => assert.strictEqual(waiting, 1)))).pipe(
-        Effect.withClock(clock)
+        Effect.provideService(Clock.Clock, clock)
       )
       assert.strictEqual(waiting, 0)
     }))
 
-  it.scoped("changes to the next member if nothing was executed, and stays there", () =>
+  it.effect("changes to the next member if nothing was executed, and stays there", () =>
     Effect.gen(function*() {
       const failures: ReadonlyArray<(asked: Asked) => Answer> = [
         each(unavailable("NoLeader")),
@@ -198,7 +206,7 @@ describe("a client with several members", () => {
       }
     }))
 
-  it.scoped("repeats only reads after an unknown outcome", () =>
+  it.effect("repeats only reads after an unknown outcome", () =>
     Effect.gen(function*() {
       const failures: ReadonlyArray<(asked: Asked) => Answer> = [
         each(unknown),
@@ -217,7 +225,7 @@ describe("a client with several members", () => {
       }
     }))
 
-  it.scoped("returns errors immediately that every member would give", () =>
+  it.effect("returns errors immediately that every member would give", () =>
     Effect.gen(function*() {
       const full = yield* connect(each(unavailable("Full")))
       assert.deepInclude(yield* Effect.flip(full.client.put("k", "1")), { _tag: "Unavailable", reason: "Full" })
@@ -241,7 +249,7 @@ describe("a client with several members", () => {
       assert.deepEqual(asked, [])
     }))
 
-  it.scoped("gives up after its timeout, and reports that nothing was executed", () =>
+  it.effect("gives up after its timeout, and reports that nothing was executed", () =>
     Effect.gen(function*() {
       const { asked, client } = yield* connect(() => ({ code: "ECONNREFUSED" }))
       assert.deepInclude(yield* passing(Effect.flip(client.put("k", "1"))), { _tag: "Unavailable", executed: false })
@@ -252,20 +260,20 @@ describe("a client with several members", () => {
       assert.deepInclude(failure, { _tag: "Unavailable", executed: false, reason: "ConnectionLost" })
     }))
 
-  it.scoped("refuses a single operation of a request", () =>
+  it.effect("refuses a single operation of a request", () =>
     Effect.gen(function*() {
       const forbidden = { _tag: "Forbidden", executed: false, message: "not yours" }
       const { asked, client } = yield* connect(({ operations }) =>
         json({ outcomes: operations.map(({ _tag, key }) => key === "theirs" ? forbidden : { _tag, key }) })
       )
-      const put = (key: string) => Effect.either(client.put(key, "1"))
+      const put = (key: string) => Effect.result(client.put(key, "1"))
       const [mine, theirs] = yield* Effect.all([put("mine"), put("theirs")], { concurrency: 2 })
       assert.strictEqual(asked.length, 1)
-      assert.isTrue(Either.isRight(mine))
-      assert.deepInclude(Option.getOrThrow(Either.getLeft(theirs)), { _tag: "Forbidden" })
+      assert.isTrue(Result.isSuccess(mine))
+      assert.deepInclude(Option.getOrThrow(Result.getFailure(theirs)), { _tag: "Forbidden" })
     }))
 
-  it.scoped("continues a watch at another member, from the next revision on", () =>
+  it.effect("continues a watch at another member, from the next revision on", () =>
     Effect.gen(function*() {
       const event = (name: string, data: unknown) => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`
       const change = (revision: number) => event("change", { revision, events: [{ _tag: "Delete", key: "k" }] })
@@ -301,7 +309,7 @@ describe("a client with several members", () => {
 })
 
 describe("a lock of a client", () => {
-  it.scoped("is kept for many times its ttl, and is lost before its lease ends if no member renews it", () =>
+  it.effect("is kept for many times its ttl, and is lost before its lease ends if no member renews it", () =>
     Effect.gen(function*() {
       let isSilent = false
       const { asked, client } = yield* connect(({ target }) =>
@@ -312,14 +320,14 @@ describe("a lock of a client", () => {
           )
       )
       const lock = yield* client.locks.acquire("k", { ttl: "3 seconds" })
-      const lost = yield* Effect.fork(lock.lost)
+      const lost = yield* Effect.forkChild(lock.lost)
       const pass = (steps: number) => Effect.replicateEffect(adjust("500 millis"), steps)
       yield* pass(24)
-      assert.deepEqual(yield* Fiber.poll(lost), Option.none())
+      assert.deepEqual(yield* Effect.sync(() => Option.fromUndefinedOr(lost.pollUnsafe())), Option.none())
       assert.isAtLeast(asked.filter(({ target }) => target.includes("keepalive")).length, 4)
       isSilent = true
       yield* pass(6)
       isSilent = false
-      assert.isTrue(Option.isSome(yield* Fiber.poll(lost)))
+      assert.isTrue(Option.isSome(yield* Effect.sync(() => Option.fromUndefinedOr(lost.pollUnsafe()))))
     }))
 })

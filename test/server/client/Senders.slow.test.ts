@@ -1,8 +1,8 @@
 /** The fibers that send the requests of a client lose none, wherever Effect suspends them. */
-import * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientResponse from "@effect/platform/HttpClientResponse"
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientResponse from "effect/http/HttpClientResponse"
 import * as Random from "effect/Random"
 import { Client } from "synod/client"
 import * as Deterministic from "synod/lab/testing/Deterministic"

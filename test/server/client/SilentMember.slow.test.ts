@@ -1,7 +1,8 @@
 /** A member that is paused, or that a paused client has kept waiting, fails no operation. */
-import { HttpClient, HttpClientResponse } from "@effect/platform"
 import { expect, it } from "@effect/vitest"
-import { Clock, Effect, Fiber, TestClock } from "effect"
+import { Clock, Effect, Fiber, Option } from "effect"
+import { HttpClient, HttpClientResponse } from "effect/http"
+import { TestClock } from "effect/testing"
 import { Client } from "synod/client"
 
 /** A client of the members a and b. `answer` gets the URL, and returns a Response, or nothing for silence. */
@@ -15,15 +16,15 @@ const clientOf = (answer) => {
 
 const settle = (effect) =>
   Effect.gen(function*() {
-    const fiber = yield* Effect.fork(effect)
-    while ((yield* Fiber.poll(fiber))._tag === "None") {
+    const fiber = yield* Effect.forkChild(effect)
+    while ((yield* Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())))._tag === "None") {
       yield* Effect.promise(() => new Promise(setImmediate)) // bodies are read by promises
       yield* TestClock.adjust(10)
     }
     return yield* Fiber.join(fiber)
   })
 
-it.scoped("a renewal leaves a silent member after a quarter of the lease", () =>
+it.effect("a renewal leaves a silent member after a quarter of the lease", () =>
   Effect.gen(function*() {
     let isPaused = false
     const leased = () => Response.json({ lease: 1, ttl: 4, ended: [] })
@@ -35,7 +36,7 @@ it.scoped("a renewal leaves a silent member after a quarter of the lease", () =>
     expect((yield* Clock.currentTimeMillis) - before).toBeLessThan(2_000)
   }))
 
-it.scoped("a request that has not arrived in time is sent again", () =>
+it.effect("a request that has not arrived in time is sent again", () =>
   Effect.gen(function*() {
     const asked = new Set()
     const client = yield* clientOf(({ host }) => {

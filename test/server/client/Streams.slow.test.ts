@@ -1,7 +1,7 @@
 /** When a stream that has not begun gives up, on virtual time. */
-import { HttpClient, HttpClientError } from "@effect/platform"
 import { expect, it } from "@effect/vitest"
-import { Effect, Logger, LogLevel, Option, Stream } from "effect"
+import { Effect, Option, References, Stream } from "effect"
+import { HttpClient, HttpClientError } from "effect/http"
 import { Client } from "synod/client"
 import { adjust } from "../../virtualTime.js"
 
@@ -21,16 +21,16 @@ const endOfWatch = (codeOf: (connection: number) => string, millisOf = (_connect
     for (let i = 0; i < 30; i++) yield* adjust(100)
     expect(connections).toBeGreaterThan(5)
     return Option.getOrUndefined(yield* Effect.flatMap(watch.poll, Effect.transposeOption))?._tag
-  }).pipe(Logger.withMinimumLogLevel(LogLevel.Error))
+  }).pipe(Effect.provideService(References.MinimumLogLevel, "Error"))
 
-it.scoped("a watch outlasts an outage in which its member is killed again and again", () =>
+it.effect("a watch outlasts an outage in which its member is killed again and again", () =>
   Effect.map(endOfWatch((n) => n % 4 === 0 ? "ECONNRESET" : "ECONNREFUSED"), (end) => expect(end).toBeUndefined()))
 
-it.scoped("a watch outlasts a machine that goes down twice, and resets the connection when it is back", () =>
+it.effect("a watch outlasts a machine that goes down twice, and resets the connection when it is back", () =>
   Effect.map(
     endOfWatch((n) => n < 3 ? "ECONNRESET" : "ECONNREFUSED", (n) => n === 2 ? 1_200 : 0),
     (end) => expect(end).toBeUndefined()
   ))
 
-it.scoped("a watch fails at an address that always hangs up", () =>
+it.effect("a watch fails at an address that always hangs up", () =>
   Effect.map(endOfWatch(() => "ECONNRESET"), (end) => expect(end).toBe("BadRequest")))

@@ -1,7 +1,7 @@
 /** An application uses only the client, while the members are killed and restarted one after the other. */
-import { FetchHttpClient } from "@effect/platform"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Option, Stream } from "effect"
+import { FetchHttpClient } from "effect/http"
 import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { join } from "node:path"
@@ -72,7 +72,7 @@ const execute = (client: Client.ClientService) => (input: KeyValueInput): Effect
   })
 }
 
-it.scopedLive(
+it.live(
   "an application keeps writing, locking and watching while each member is killed and restarted",
   () =>
     Effect.gen(function*() {
@@ -111,7 +111,7 @@ it.scopedLive(
         }))
       const seen = new Map<string, string>()
       const revisions: Array<number> = []
-      const watching = yield* Effect.fork(
+      const watching = yield* Effect.forkChild(
         Stream.runForEach(client.watch({ from: 1 }), ({ events, revision }) =>
           Effect.sync(() => {
             revisions.push(revision)
@@ -121,8 +121,8 @@ it.scopedLive(
             }
           }))
       )
-      const writing = yield* Effect.fork(workload.run)
-      const locking = yield* Effect.fork(Effect.all(["one", "two"].map(lockAgainAndAgain), { concurrency: 2 }))
+      const writing = yield* Effect.forkChild(workload.run)
+      const locking = yield* Effect.forkChild(Effect.all(["one", "two"].map(lockAgainAndAgain), { concurrency: 2 }))
 
       /** Everything goes on. */
       const progress = Effect.suspend(() => {

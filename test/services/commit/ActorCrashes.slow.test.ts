@@ -15,7 +15,7 @@ import { hostOf } from "../../../src/services/commit/internal/node.js"
 import { scaled, sized } from "../../scale.js"
 import { it } from "../../simulated.js"
 
-class Store extends Context.Tag("Store")<Store, TransactionalStore.TransactionalStore>() {}
+class Store extends Context.Service<Store, TransactionalStore.TransactionalStore>()("Store") {}
 
 const nodes = ["a", "b"]
 const { payload } = TransactionalStore
@@ -33,7 +33,7 @@ const reader: Other = {
 }
 
 const layerOf = (node: string, isPaxos: boolean, ...others: ReadonlyArray<Other>) =>
-  Layer.unwrapScoped(Effect.map(TransactionalStore.make({ node, name: node }), (store) => {
+  Layer.unwrap(Effect.map(TransactionalStore.make({ node, name: node }), (store) => {
     const participants = [store, ...others].map((one) => TwoPhaseCommit.shared(one, payload))
     const options = { node, nodes, participants, retryInterval: 1 }
     const commit = isPaxos ? TwoPhaseCommit.layerPaxosCommit({ ...options, f: 0 }) : TwoPhaseCommit.layer(options)
@@ -57,10 +57,10 @@ for (const isPaxos of [false, true]) {
               { _tag: "Add", key, amount: 1, least: name === "a" ? least : 0 }
             ])
           )
-          const running = yield* Effect.fork(all[0]!.run(TwoPhaseCommit.run(work, { prepareTimeout: 100 })))
+          const running = yield* Effect.forkChild(all[0]!.run(TwoPhaseCommit.run(work, { prepareTimeout: 100 })))
           yield* Effect.sleep(millis)
           yield* all[1]!.run(crash)
-          yield* Effect.zipRight(Fiber.await(running), Effect.sleep("1 minute"))
+          yield* Effect.andThen(Fiber.await(running), Effect.sleep("1 minute"))
           const read = Effect.timeout(Effect.flatMap(Store, (store) => store.get(key)), "1 second")
           const [first, second] = yield* Effect.forEach(all, (node) => node.run(read))
           expect(second, key).toEqual(first)
@@ -91,7 +91,7 @@ for (const isPaxos of [false, true]) {
         yield* a.run(TwoPhaseCommit.run(work, { prepareTimeout: millis }))
         yield* Effect.sleep("1 second")
         expect(committed, `timeout after ${millis} ms`).toEqual([])
-        yield* Effect.fork(Effect.delay(b.run(crash), millis))
+        yield* Effect.forkChild(Effect.delay(b.run(crash), millis))
         yield* a.run(TwoPhaseCommit.run(work, { prepareTimeout: 50 }))
         yield* Effect.sleep("1 minute")
         expect(committed, `crash after ${millis} ms`).toEqual([])
@@ -150,13 +150,13 @@ for (const isPaxos of [false, true]) {
       const writer: Other = {
         ...reader,
         id: "writer",
-        prepare: () => Effect.as(Effect.zipRight(note("prepare"), Effect.sleep(200)), "Prepared"),
+        prepare: () => Effect.as(Effect.andThen(note("prepare"), Effect.sleep(200)), "Prepared"),
         abort: () => note("abort")
       }
       const cluster = yield* Nodes.make({ allowsDefect: () => true })
       const a = yield* cluster.start("a", layerOf("a", isPaxos))
       const b = yield* cluster.start("b", layerOf("b", isPaxos, writer))
-      yield* Effect.fork(Effect.delay(b.run(crash), 100))
+      yield* Effect.forkChild(Effect.delay(b.run(crash), 100))
       const work = [TwoPhaseCommit.enlist({ node: "b", id: "writer", payload }, [])]
       const outcome = yield* a.run(TwoPhaseCommit.run(work))
       expect(calls).toEqual(["prepare", "abort"])
@@ -183,7 +183,7 @@ it.sim(
     })
     const [a, b, c] = [all[0]!, all[1]!, all[2]!]
     const work = nodes.map((node) => TwoPhaseCommit.enlist({ node, id: "reader", payload }, []))
-    const running = yield* Effect.fork(a.run(TwoPhaseCommit.run(work, { await: "allAcked" })))
+    const running = yield* Effect.forkChild(a.run(TwoPhaseCommit.run(work, { await: "allAcked" })))
     yield* Effect.sleep(100)
     // the coordinator misses the vote of b and every ballot, so it writes nothing as an acceptor
     yield* cluster.cut([b, c], a, { oneWay: true })
@@ -223,7 +223,7 @@ for (const isPaxos of [false, true]) {
       const cluster = yield* Nodes.make({ allowsDefect: () => true })
       const a = yield* cluster.start("a", layerOf("a", isPaxos))
       const b = yield* cluster.start("b", layerOf("b", isPaxos, slow))
-      yield* Effect.fork(Effect.delay(b.run(crash), 100))
+      yield* Effect.forkChild(Effect.delay(b.run(crash), 100))
       expect(yield* a.run(TwoPhaseCommit.run(work))).toMatchObject({ reason: "VotedNo", culprit: { node: "b" } })
     })
   )

@@ -1,5 +1,5 @@
 import { expect, it } from "@effect/vitest"
-import * as f from "effect/FastCheck"
+import * as f from "fast-check"
 import * as Canonical from "synod/core/Canonical"
 import * as NodeId from "synod/core/NodeId"
 import { PersistentMap } from "synod/core/PersistentMap"

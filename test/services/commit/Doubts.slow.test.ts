@@ -10,7 +10,7 @@ const nodes = ["a", "b", "c"]
 const { payload } = TransactionalStore
 
 const layerOf = (node: string) =>
-  Layer.unwrapScoped(Effect.map(TransactionalStore.make({ node, name: node }), (store) => {
+  Layer.unwrap(Effect.map(TransactionalStore.make({ node, name: node }), (store) => {
     const participants = [TwoPhaseCommit.shared(store, payload)]
     return TwoPhaseCommit.layerReplicated({ node, nodes, participants, retryInterval: 10, prepareTimeout: 5_000 })
   })).pipe(Layer.provide(Raft.layer({ node, nodes })))
@@ -26,7 +26,7 @@ it.sim(
     const work = [b!, c!].map(({ name }) =>
       TwoPhaseCommit.enlist({ node: name, id: name, payload }, [{ _tag: "Add", key: "k", amount: 1 }])
     )
-    yield* Effect.fork(a!.run(TwoPhaseCommit.run(work)))
+    yield* Effect.forkChild(a!.run(TwoPhaseCommit.run(work)))
     yield* Effect.delay(a!.kill, 100)
     const doubts = b!.run(Effect.flatMap(TwoPhaseCommit.TwoPhaseCommit, ({ inDoubt }) => inDoubt))
     expect(yield* Effect.delay(doubts, "4 seconds")).toHaveLength(1)

@@ -17,7 +17,7 @@ import { member, names, work } from "./members.js"
 
 /** A process with that node. Ends when it was killed. */
 const killed = (cluster: Cluster, node: Name, moment: string): Effect.Effect<void> =>
-  Effect.async((resume) => {
+  Effect.callback((resume) => {
     const child = spawn(
       process.execPath,
       [program, JSON.stringify(cluster), node, moment],
@@ -26,7 +26,7 @@ const killed = (cluster: Cluster, node: Name, moment: string): Effect.Effect<voi
     child.on(
       "exit",
       (_, signal) =>
-        resume(signal === "SIGKILL" ? Effect.void : Effect.dieMessage(`node ${node} ended, and not by SIGKILL`))
+        resume(signal === "SIGKILL" ? Effect.void : Effect.die(new Error(`node ${node} ended, and not by SIGKILL`)))
     )
     return Effect.sync(() => child.kill("SIGKILL"))
   })
@@ -45,7 +45,7 @@ const cluster = (layer: Cluster["layer"]): Effect.Effect<Cluster, never, Scope.S
     return { directory, layer, ports: yield* Effect.promise(() => freePorts(3)) }
   })
 
-type Member = Effect.Effect.Success<ReturnType<typeof member>>
+type Member = Effect.Success<ReturnType<typeof member>>
 
 const doubts = (members: ReadonlyArray<Member>) =>
   Effect.map(Effect.forEach(members, ({ commit }) => commit.inDoubt), (all) => all.map((one) => one.length))
@@ -75,7 +75,7 @@ describe("a process that is killed by SIGKILL, over TCP", () => {
       return { waiting, values: yield* values(both), outcomes: yield* outcomes(all) }
     })
 
-  it.scopedLive.each(
+  it.live.each(
     [
       ["before its decision is on disk: participants that voted wait until it is back, and then abort", "writing", {
         waiting: [1, 1],
@@ -102,7 +102,7 @@ describe("a process that is killed by SIGKILL, over TCP", () => {
       expect(yield* coordinator("layer", moment, expected.waiting[0] > 0)).toEqual(expected)
     }))
 
-  it.scopedLive("the coordinator of Paxos Commit, before it has accepted a vote: no participant waits for it", () =>
+  it.live("the coordinator of Paxos Commit, before it has accepted a vote: no participant waits for it", () =>
     Effect.gen(function*() {
       expect(yield* coordinator("layerPaxosCommit", "writing", false)).toEqual({
         waiting: [0, 0],
@@ -111,7 +111,7 @@ describe("a process that is killed by SIGKILL, over TCP", () => {
       })
     }))
 
-  it.scopedLive.each(
+  it.live.each(
     [
       [
         "after its promise is on disk, before it votes: it learns that the transaction was aborted",
@@ -125,7 +125,7 @@ describe("a process that is killed by SIGKILL, over TCP", () => {
     Effect.gen(function*() {
       const place = yield* cluster("layer")
       const [a, c] = yield* Effect.all([member(place, "a"), member(place, "c")])
-      const dying = yield* Effect.fork(killed(place, "b", moment))
+      const dying = yield* Effect.forkChild(killed(place, "b", moment))
       // a node that is not there yet is a late vote
       const ran = yield* Effect.repeat(a.commit.run(work, { await: "decision" }), {
         until: ({ _tag }) => Effect.map(dying.poll, (ended) => _tag === "Committed" || Option.isSome(ended))

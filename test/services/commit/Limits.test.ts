@@ -10,7 +10,7 @@ import * as Storage from "synod/storage/Storage"
 import { limited } from "../support.js"
 import { going, start } from "./support.js"
 
-it.scoped("law: work for another node is done, or refused with its size and the limit", () =>
+it.effect("law: work for another node is done, or refused with its size and the limit", () =>
   going(Effect.gen(function*() {
     const ground = yield* Layer.build(Layer.merge(limited(8_192), Storage.layerMemory))
     const { payload } = TransactionalStore

@@ -9,6 +9,7 @@ import * as Nodes from "synod/lab/testing/Nodes"
 import * as Raft from "synod/services/Raft"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
+import * as OldEffect from "../../old/Effect.js"
 
 const nodes = ["a", "b", "c"]
 const { payload } = TransactionalStore
@@ -27,7 +28,7 @@ const start = (kind: keyof typeof kinds, maxTransactions?: number) =>
       Effect.forEach(nodes, (node) =>
         cluster.start(
           node,
-          Layer.unwrapScoped(
+          Layer.unwrap(
             Effect.map(
               TransactionalStore.make({ node, name: "store" }),
               (store) =>
@@ -70,9 +71,9 @@ it.live.each(["replicated", "paxos"] as const)(
       simulated(Effect.gen(function*() {
         const [a, b, c] = yield* start(kind)
         yield* Effect.delay(a!.run(add(["a", "b"])), 1_000)
-        yield* Effect.fork(a!.run(add(["a", "b"])))
+        yield* Effect.forkChild(a!.run(add(["a", "b"])))
         yield* Effect.delay(Effect.all([b!.kill, c!.kill]), millis)
-        yield* Effect.timeout(Effect.disconnect(a!.stop), "20 seconds")
+        yield* Effect.timeout(OldEffect.disconnect(a!.stop), "20 seconds")
       })))
 )
 
@@ -80,10 +81,10 @@ it.live("a node stops while a commit in one phase waits for the lock of a transa
   simulated(Effect.gen(function*() {
     const [a, b] = yield* start("own")
     yield* b!.run(add(["a", "c"]))
-    yield* Effect.fork(b!.run(add(["a", "c"])))
+    yield* Effect.forkChild(b!.run(add(["a", "c"])))
     yield* Effect.delay(b!.kill, 22)
-    yield* Effect.fork(a!.run(add(["a"])))
+    yield* Effect.forkChild(a!.run(add(["a"])))
     yield* Effect.sleep(100)
     expect(yield* a!.run(Effect.flatMap(TwoPhaseCommit.TwoPhaseCommit, ({ inDoubt }) => inDoubt))).toHaveLength(1)
-    yield* Effect.timeout(Effect.disconnect(a!.stop), "20 seconds")
+    yield* Effect.timeout(OldEffect.disconnect(a!.stop), "20 seconds")
   })))

@@ -8,7 +8,7 @@ import { it } from "../../simulated.js"
 import { at, order } from "./remote.js"
 import { Recording } from "./support.js"
 
-class Stores extends Context.Tag("Stores")<Stores, ReadonlyArray<TransactionalStore.TransactionalStore>>() {}
+class Stores extends Context.Service<Stores, ReadonlyArray<TransactionalStore.TransactionalStore>>()("Stores") {}
 
 const once = { seeds: 1, reduceFor: 0 }
 const { payload } = TransactionalStore
@@ -32,7 +32,7 @@ const start = (setting: Setting, names = ["0"]) =>
   Effect.gen(function*() {
     const { f = 1, nodes } = setting
     const layerOf = (node: string) =>
-      Layer.unwrapScoped(Effect.gen(function*() {
+      Layer.unwrap(Effect.gen(function*() {
         const stores = yield* Effect.forEach(names, (name) => TransactionalStore.makeReplicated({ node, name }))
         const hosted = stores.map((store): typeof store => ({
           ...store,
@@ -89,7 +89,7 @@ for (const { hosts, isBack = false, what, ...setting } of losses) {
     once,
     Effect.gen(function*() {
       const { node, run, values } = yield* start(setting, hosts.map((_, i) => `${i}`))
-      yield* Effect.fork(Effect.exit(run(hosts, 60_000)))
+      yield* Effect.forkChild(Effect.exit(run(hosts, 60_000)))
       yield* Effect.sleep("300 millis")
       expect(yield* values).toEqual(hosts.map(() => locked))
       const killed = [...new Set(["b", ...hosts])]
@@ -123,7 +123,7 @@ it.sim(
   once,
   Effect.gen(function*() {
     const { cluster, node, run, values } = yield* start({ layer: "layerPaxosCommit", nodes: three })
-    const running = yield* Effect.fork(run(["b"], 2_000))
+    const running = yield* Effect.forkChild(run(["b"], 2_000))
     yield* Effect.delay(cluster.cut(node("b"), [node("a"), node("c")]), 500)
     yield* Effect.sleep("25 seconds")
     expect(yield* values).toEqual([untouched])

@@ -35,7 +35,7 @@ describe.each([
   const lifetime = <E = never>(
     participants: TwoPhaseCommit.Options["participants"],
     work: Effect.Effect<unknown, E, TwoPhaseCommit.TwoPhaseCommit> = Effect.void
-  ) => Effect.provide(Effect.zipRight(work, rest), layer({ ...alone, participants }))
+  ) => Effect.provide(Effect.andThen(work, rest), layer({ ...alone, participants }))
 
   for (const isLost of [false, true]) {
     it.sim(
@@ -151,7 +151,7 @@ test.each(["prepare", "commit", "abort", "forget", "commitOnePhase"])(
         await: "decision"
       })
       const layer = TwoPhaseCommit.layer({ ...alone, participants: [one] })
-      const story = grounded(Effect.provide(Effect.zipRight(Effect.ignore(run), rest), layer))
+      const story = grounded(Effect.provide(Effect.andThen(Effect.ignore(run), rest), layer))
       return Effect.runPromise(Deterministic.run(story, { seed: 1, allowsDefect: () => true }))
     }
     const { exit } = await simulate(() => expect(1).toBe(2))

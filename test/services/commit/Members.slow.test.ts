@@ -94,7 +94,7 @@ describe("replicated commit among members", () => {
     "still stops on a blank disk if a store was on that disk",
     sim,
     Effect.gen(function*() {
-      const app = Layer.unwrapScoped(Effect.map(
+      const app = Layer.unwrap(Effect.map(
         TransactionalStore.make({ name: "own" }),
         (store) => TwoPhaseCommit.layerReplicated({ participants: [store] })
       ))
@@ -188,7 +188,7 @@ describe("replicated commit on nodes without disks", () => {
       const taken = yield* Deferred.make<void>()
       const { control } = yield* a.run(Books)
       control.onCommit = Effect.flatMap(Deferred.succeed(taken, undefined), () => Effect.sleep(100))
-      const caller = yield* Effect.fork(a.run(Effect.catchAll(book(), ({ _tag }) => Effect.succeed(_tag))))
+      const caller = yield* Effect.forkChild(a.run(Effect.catch(book(), ({ _tag }) => Effect.succeed(_tag))))
       yield* Deferred.await(taken)
       yield* a.pause
       yield* soon(b.run(hasForgotten("a")))

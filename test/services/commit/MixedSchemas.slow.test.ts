@@ -15,7 +15,7 @@ import { going, ground, start } from "./support.js"
 
 const before = fromSchema(Schema.Struct({ amount: Schema.Int, cents: Schema.Int }))
 const after = fromSchema(
-  Schema.Struct({ cents: Schema.Int, amount: Schema.Int, note: Schema.optionalWith(Schema.String, { exact: true }) })
+  Schema.Struct({ cents: Schema.Int, amount: Schema.Int, note: Schema.optionalKey(Schema.String) })
 )
 
 /** Records the payloads that it receives. */
@@ -41,7 +41,7 @@ const pair = <P>(codec: Codec<P>) =>
 const at = <P>(payload: Codec<P>): RemoteParticipant<P> => ({ node: NodeId.make("b"), id: "till", payload })
 
 describe("payloads between nodes whose Schemas differ", () => {
-  it.scoped("keep their meaning in both directions", () =>
+  it.effect("keep their meaning in both directions", () =>
     Effect.gen(function*() {
       const young = yield* pair(after)
       const old = yield* pair(before)
@@ -51,7 +51,7 @@ describe("payloads between nodes whose Schemas differ", () => {
       expect([young.payloads, old.payloads]).toEqual([[sent], [sent]])
     }))
 
-  it.scoped("abort the transaction with the difference if a part would be lost, before any participant prepares", () =>
+  it.effect("abort the transaction with the difference if a part would be lost, before any participant prepares", () =>
     Effect.gen(function*() {
       const { a, payloads } = yield* pair(before)
       const other = fromSchema(Schema.Struct({ amount: Schema.String, cents: Schema.Int }))
@@ -71,7 +71,7 @@ describe("payloads between nodes whose Schemas differ", () => {
       expect(payloads).toEqual([])
     }))
 
-  it.scoped("are refused by a host whose Schema has changed since its last declaration", () =>
+  it.effect("are refused by a host whose Schema has changed since its last declaration", () =>
     Effect.gen(function*() {
       const memory = yield* ground
       const network = Context.get(memory, Network.Network)

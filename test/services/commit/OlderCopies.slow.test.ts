@@ -13,6 +13,7 @@ import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { Nodes } from "synod/testing"
 import { afterEach, describe, expect, vi } from "vitest"
+import * as OldRandom from "../../old/Random.js"
 import { sized } from "../../scale.js"
 import { it } from "../../simulated.js"
 import { Recording } from "./support.js"
@@ -38,7 +39,9 @@ const start = (layer: typeof TwoPhaseCommit.layer) =>
     const cluster = yield* Nodes.make({ allowsDefect: (defect) => defect instanceof DiskRefused })
     const stores = nodes.map(() => new Store("store"))
     let log = ""
-    const logger = Logger.add(Logger.make(({ cause, message }) => log += `${message} ${Cause.pretty(cause)}\n`))
+    const logger = Logger.layer([Logger.make(({ cause, message }) => log += `${message} ${Cause.pretty(cause)}\n`)], {
+      mergeWithExisting: true
+    })
     const all = yield* Effect.forEach(nodes, (node, i) =>
       cluster.start(
         node,
@@ -106,7 +109,7 @@ describe.each([["two-phase commit", TwoPhaseCommit.layer], ["Paxos Commit", TwoP
       Effect.gen(function*() {
         const reads: Array<boolean> = []
         const { a, accept, goBack } = yield* start((options) =>
-          options.node !== "a" ? layer(options) : Layer.unwrapScoped(Effect.map(
+          options.node !== "a" ? layer(options) : Layer.unwrap(Effect.map(
             TransactionalStore.make({ node: "a", name: "local" }),
             (store) => {
               const read = Effect.map(Effect.isSuccess(store.get("k")), (isServed) => reads.push(isServed))
@@ -165,7 +168,7 @@ it.sim(
   Effect.gen(function*() {
     const { a, accept, stores } = yield* start((options) =>
       TwoPhaseCommit.layerReplicated(options).pipe(
-        Layer.provide(Layer.suspend(() => Layer.setRandom(Random.make(options.node)))),
+        Layer.provide(Layer.suspend(() => Layer.succeed(Random.Random, OldRandom.make(options.node)))),
         Layer.provide(Raft.layer({ node: options.node, nodes }))
       )
     )

@@ -18,7 +18,9 @@ const alone = (isPaxos = false) =>
     const lines: Array<string> = []
     const options = { node: "a", nodes: ["a"], participants: [p, q], seed: 1, f: 0 }
     const layer = isPaxos ? TwoPhaseCommit.layerPaxosCommit(options) : TwoPhaseCommit.layer(options)
-    const logger = Logger.add(Logger.make(({ message }) => void lines.push(String(message))))
+    const logger = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))], {
+      mergeWithExisting: true
+    })
     const a = yield* (yield* Nodes.make()).start("a", Layer.provide(layer, logger))
     const run = (...stores: ReadonlyArray<Recording>) =>
       a.run(TwoPhaseCommit.run(stores.map((one) => TwoPhaseCommit.enlist(one, {})), { await: "decision" }))
@@ -58,7 +60,7 @@ for (const [later, end] of [[40, "commits again"], [520, "stays in doubt"]] as c
     Effect.gen(function*() {
       const { a, p, q, run } = yield* alone()
       const { tx } = yield* run(p, q)
-      yield* Effect.repeatN(run(p), later)
+      yield* Effect.repeat(run(p), { times: later })
       q.prepared.add(tx)
       const spies = { commit: vi.spyOn(q, "commit"), abort: vi.spyOn(q, "abort") }
       yield* a.restart()
@@ -79,7 +81,7 @@ it.sim(
     const { a, p, q, run } = yield* alone()
     q.failures = Infinity
     yield* a.run(TwoPhaseCommit.run([TwoPhaseCommit.enlist(q, {}), TwoPhaseCommit.enlist(p, { vote: "no", after: 5 })]))
-    yield* Effect.repeatN(run(p), 520)
+    yield* Effect.repeat(run(p), { times: 520 })
     yield* a.kill
     q.failures = 0
     yield* a.restart()
@@ -108,7 +110,7 @@ it.sim(
   Effect.gen(function*() {
     let outcome: Parameters<NonNullable<TwoPhaseCommit.Participant<never>["attend"]>>[0]
     const store = Object.assign(new Recording("p"), {
-      attend: (given: typeof outcome) => Effect.zipRight(Effect.sync(() => outcome = given), Effect.never)
+      attend: (given: typeof outcome) => Effect.andThen(Effect.sync(() => outcome = given), Effect.never)
     })
     const layer = TwoPhaseCommit.layerPaxosCommit({ node: "a", nodes: ["a"], participants: [store], f: 0 })
     const a = yield* (yield* Nodes.make()).start("a", layer)

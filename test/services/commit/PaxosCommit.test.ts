@@ -1,7 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -16,7 +15,7 @@ const nodes = ["a", "b", "c"]
 
 const start = (ground: Ground, node: string, store: Recording, f = 1) =>
   Effect.gen(function*() {
-    const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+    const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
     const layer = TwoPhaseCommit.layerPaxosCommit({
       node,
       nodes,
@@ -41,7 +40,7 @@ const three = (f = 1) =>
 const held = (stores: Record<string, Recording>) => Object.values(stores).map(({ prepared }) => prepared.size)
 
 describe("Paxos Commit as a service", () => {
-  it.scoped("commits everywhere or nowhere, and names the participant that caused an abort", () =>
+  it.effect("commits everywhere or nowhere, and names the participant that caused an abort", () =>
     Effect.gen(function*() {
       const { a, b, stores } = yield* three()
       const work = [enlist(at("a"), {}), enlist(at("b"), {}), enlist(at("c"), { vote: "ReadOnly" })]
@@ -58,10 +57,10 @@ describe("Paxos Commit as a service", () => {
       expect(stores.b.committed.size).toBe(1)
     }))
 
-  it.scoped("a coordinator that crashes after the votes and does not return blocks no participant", () =>
+  it.effect("a coordinator that crashes after the votes and does not return blocks no participant", () =>
     Effect.gen(function*() {
       const { a, b, c, stores } = yield* three()
-      yield* Effect.fork(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 200 })]))
+      yield* Effect.forkChild(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 200 })]))
       yield* going(Effect.sleep(100))
       yield* going(a.stop) // before the second vote, which is also sent to the other acceptors
       yield* going(Effect.sleep(8_000), 100)
@@ -72,10 +71,10 @@ describe("Paxos Commit as a service", () => {
       expect([yield* b.commit.inDoubt, yield* c.commit.inDoubt]).toEqual([[], []])
     }))
 
-  it.scoped("with f = 0 the same crash blocks, until a person decides or the coordinator is back", () =>
+  it.effect("with f = 0 the same crash blocks, until a person decides or the coordinator is back", () =>
     Effect.gen(function*() {
       const { a, b, begin, stores } = yield* three(0)
-      yield* Effect.fork(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 200 })]))
+      yield* Effect.forkChild(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 200 })]))
       yield* going(Effect.sleep(100))
       yield* going(a.stop)
       yield* going(Effect.sleep(8_000), 100)
@@ -91,7 +90,7 @@ describe("Paxos Commit as a service", () => {
       expect(yield* b.commit.inDoubt).toEqual([])
     }))
 
-  it.scoped("a commit is repeated until an absent store has it, also after restarts of its node", () =>
+  it.effect("a commit is repeated until an absent store has it, also after restarts of its node", () =>
     Effect.gen(function*() {
       const { a, begin, c, stores } = yield* three()
       stores.c.failures = 1_000
@@ -104,10 +103,10 @@ describe("Paxos Commit as a service", () => {
       expect([[...stores.b.committed], [...stores.c.committed]]).toEqual([[outcome.tx], [outcome.tx]])
     }))
 
-  it.scoped("a crash of the coordinator's actor does not crash the caller, which learns the outcome", () =>
+  it.effect("a crash of the coordinator's actor does not crash the caller, which learns the outcome", () =>
     Effect.gen(function*() {
       const { a, stores } = yield* three()
-      const running = yield* Effect.fork(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 400 })]))
+      const running = yield* Effect.forkChild(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 400 })]))
       yield* going(Effect.sleep(100))
       yield* a.commit.crash(new Error("bug"))
       const outcome = yield* going(Fiber.join(running))
@@ -116,12 +115,12 @@ describe("Paxos Commit as a service", () => {
       expect([stores.b.committed.size, stores.c.committed.size, ...held(stores)]).toEqual([count, count, 0, 0, 0])
     }))
 
-  it.scoped("the interruption of a client before the decision aborts the transaction", () =>
+  it.effect("the interruption of a client before the decision aborts the transaction", () =>
     Effect.gen(function*() {
       const { a, stores } = yield* three()
-      const running = yield* Effect.fork(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 800 })]))
+      const running = yield* Effect.forkChild(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 800 })]))
       yield* going(Effect.sleep(100))
-      expect(Exit.isInterrupted(yield* going(Fiber.interrupt(running)))).toBe(true)
+      expect(Exit.hasInterrupts(yield* going(Fiber.interrupt(running)))).toBe(true)
       yield* going(Effect.sleep(2_000), 100)
       expect([stores.b.committed.size, stores.c.committed.size, ...held(stores)]).toEqual([0, 0, 0, 0, 0])
     }))

@@ -2,7 +2,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -68,7 +67,7 @@ const run = (seed: number) =>
     const outer = yield* Effect.scope
     const begin = (node: Name) =>
       Effect.gen(function*() {
-        const scope = yield* Scope.fork(outer, ExecutionStrategy.sequential)
+        const scope = yield* Scope.fork(outer, "sequential")
         const layer = TwoPhaseCommit.layerPaxosCommit({
           node,
           nodes,
@@ -101,8 +100,8 @@ const run = (seed: number) =>
         yield* Effect.sleep(60)
         yield* begin(node)
       }), { discard: true })
-    const moves = Effect.forEach(Array.from({ length: 50 }, (_, i) => i), (i) => Effect.fork(move(i)))
-    yield* going(Effect.zipRight(moves, trouble), 10)
+    const moves = Effect.forEach(Array.from({ length: 50 }, (_, i) => i), (i) => Effect.forkChild(move(i)))
+    yield* going(Effect.andThen(moves, trouble), 10)
     yield* going(Effect.sleep(3_000), 100)
     const doubts = yield* Effect.forEach(up.values(), ({ commit }) => commit.inDoubt)
     return { accounts: Object.values(accounts), doubts: doubts.flat(), committed: told.committed }
@@ -110,7 +109,7 @@ const run = (seed: number) =>
 
 describe("a bank over Paxos Commit", () => {
   for (const seed of [1, ...inSoak(2)]) {
-    it.scoped(`the sum does not change while nodes crash and restart (seed ${seed})`, () =>
+    it.effect(`the sum does not change while nodes crash and restart (seed ${seed})`, () =>
       Effect.gen(function*() {
         const { accounts, committed, doubts } = yield* run(seed)
         expect(doubts).toEqual([])

@@ -1,11 +1,10 @@
 /** When a branch in PostgreSQL counts as prepared, committed or gone. */
-import type * as SqlClient from "@effect/sql/SqlClient"
-import * as Client from "@effect/sql/SqlClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
 import * as Schedule from "effect/Schedule"
+import * as SqlClient from "effect/sql/SqlClient"
 import * as Stream from "effect/Stream"
 import * as Net from "node:net"
 import { CurrentProblems } from "synod/node/internal/Problems"
@@ -39,7 +38,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
   /** A participant that runs the statements it is given, on an empty table. */
   const participantOf = (sql: SqlClient.SqlClient, id = "p") =>
     PostgresParticipant.make({ id, owner: "a", work: (work: Work) => work(sql) }).pipe(
-      Effect.provideService(Client.SqlClient, sql)
+      Effect.provideService(SqlClient.SqlClient, sql)
     )
   const fresh = Effect.gen(function*() {
     const sql = yield* connect(server.port, "postgres")
@@ -54,7 +53,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
 
   const add = (name: string, after: string | null = null): Work => (sql) =>
     sql`INSERT INTO item VALUES (${name}, ${after})`
-  const both = (one: Work, other: Work): Work => (sql) => Effect.zipRight(one(sql), other(sql))
+  const both = (one: Work, other: Work): Work => (sql) => Effect.andThen(one(sql), other(sql))
   const fails: Work = (sql) => sql`SELECT 1 / 0`
 
   const refused: ReadonlyArray<readonly [string, Work, string]> = [
@@ -73,7 +72,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
     ["that breaks a constraint at its end", add("x", "nothing"), "violates foreign key constraint"],
     ["that used a temporary table", (sql) => sql`CREATE TEMPORARY TABLE t (n int)`, "temporary"]
   ]
-  it.scopedLive.each(refused)("law: a branch %s votes no", ([, work, why]) =>
+  it.live.each(refused)("law: a branch %s votes no", ([, work, why]) =>
     Effect.gen(function*() {
       const { participant, sql } = yield* fresh
       const { reason } = yield* Effect.flip(participant.prepare(tx, work))
@@ -81,7 +80,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       expect([yield* preparedIn(sql), yield* itemsIn(sql)]).toEqual([[], []])
     }))
 
-  it.scopedLive("a statement that fails in an inner transaction does not end the outer one", () =>
+  it.live("a statement that fails in an inner transaction does not end the outer one", () =>
     Effect.gen(function*() {
       const { participant, sql } = yield* fresh
       yield* participant.prepare(tx, both(add("x"), (sql) => Effect.ignore(sql.withTransaction(fails(sql)))))
@@ -89,14 +88,14 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       expect(yield* itemsIn(sql)).toEqual(["x"])
     }))
 
-  it.scopedLive("a branch that wrote nothing is read-only, also after a statement that failed", () =>
+  it.live("a branch that wrote nothing is read-only, also after a statement that failed", () =>
     Effect.gen(function*() {
       const { participant } = yield* fresh
       const work: Work = (sql) => Effect.as(Effect.ignore(fails(sql)), "ReadOnly")
       expect(yield* participant.prepare(tx, work)).toBe("ReadOnly")
     }))
 
-  it.scopedLive("if a client does not return the command tag, the transaction is looked up", () =>
+  it.live("if a client does not return the command tag, the transaction is looked up", () =>
     Effect.gen(function*() {
       const { sql } = yield* fresh
       const reserve = Effect.map(sql.reserve, (connection) => ({
@@ -122,7 +121,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
    */
   const cutWire = (late: number | undefined) =>
     Effect.acquireRelease(
-      Effect.async<{ readonly port: number; readonly close: () => void }>((resume) => {
+      Effect.callback<{ readonly port: number; readonly close: () => void }>((resume) => {
         const sockets = new Set<Net.Socket>()
         const wire = Net.createServer((client) => {
           const there = Net.connect(server.port, "127.0.0.1")
@@ -147,7 +146,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       ({ close }) => Effect.sync(close)
     )
 
-  it.scopedLive.each([undefined, 0, 300])(
+  it.live.each([undefined, 0, 300])(
     "law: nothing remains prepared if the connection breaks and the statement arrives after %s ms",
     (late) =>
       Effect.gen(function*() {
@@ -163,10 +162,10 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       })
   )
 
-  it.scopedLive("a preparation of a previous process is listed, and only its abort ends it", () =>
+  it.live("a preparation of a previous process is listed, and only its abort ends it", () =>
     Effect.gen(function*() {
       const { participant, sql } = yield* fresh
-      const stopWaiting = Effect.zipRight(
+      const stopWaiting = Effect.andThen(
         sql`ALTER SYSTEM RESET synchronous_standby_names`,
         sql`SELECT pg_reload_conf()`
       )
@@ -177,9 +176,11 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       for (const text of ["BEGIN", "INSERT INTO item VALUES ('x')"]) {
         yield* connection.executeUnprepared(text, [], undefined)
       }
-      const left = yield* Effect.fork(Effect.exit(connection.executeRaw("PREPARE TRANSACTION 'synod:a:p:a:1:1'", [])))
+      const left = yield* Effect.forkChild(
+        Effect.exit(connection.executeRaw("PREPARE TRANSACTION 'synod:a:p:a:1:1'", []))
+      )
       yield* Effect.repeat(preparedIn(sql), { until: (all) => all.length > 0, schedule: Schedule.spaced(10) })
-      const recovery = yield* Effect.fork(Stream.runCollect(participant.recover))
+      const recovery = yield* Effect.forkChild(Stream.runCollect(participant.recover))
       const preparing = sql`SELECT 1 FROM pg_stat_activity WHERE query LIKE ${"PREPARE%"} AND state = 'active'`
       const waiting = sql`SELECT 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'`
       yield* Effect.repeat(waiting, { until: (rows) => rows.length > 1, schedule: Schedule.spaced(10) })
@@ -191,7 +192,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       yield* Fiber.join(left)
     }))
 
-  it.scopedLive("a preparation that waits for a lock survives a recovery, and not its abort", () =>
+  it.live("a preparation that waits for a lock survives a recovery, and not its abort", () =>
     Effect.gen(function*() {
       const { participant, sql } = yield* fresh
       yield* sql`INSERT INTO item VALUES ('parent')`
@@ -202,7 +203,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       })
       const holder = yield* execute("BEGIN", "SELECT FROM item FOR UPDATE")
       const former = yield* execute("BEGIN", "INSERT INTO item VALUES ('x', 'parent')")
-      const left = yield* Effect.fork(Effect.exit(former.executeRaw("PREPARE TRANSACTION 'synod:a:p:a:1:1'", [])))
+      const left = yield* Effect.forkChild(Effect.exit(former.executeRaw("PREPARE TRANSACTION 'synod:a:p:a:1:1'", [])))
       const waiting = sql`SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'`
       yield* Effect.repeat(waiting, { until: (rows) => rows.length > 0, schedule: Schedule.spaced(10) })
       expect([[...yield* Stream.runCollect(participant.recover)], (yield* waiting).length]).toEqual([[tx], 1])
@@ -212,30 +213,27 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       expect([(yield* Fiber.join(left))._tag, yield* preparedIn(sql)]).toEqual(["Failure", []])
     }))
 
-  it.scopedLive.each(["COMMIT", "ROLLBACK"])(
+  it.live.each(["COMMIT", "ROLLBACK"])(
     "a branch that another client has ended with %s is logged, and is a problem of the node if its work is lost",
     (command) =>
       Effect.gen(function*() {
         const { participant, sql } = yield* fresh
         const logged: Array<string> = []
         const problems = new Map<string, string>()
-        const logger = Logger.replace(
-          Logger.defaultLogger,
-          Logger.make(({ message }) => void logged.push(String(message)))
-        )
+        const logger = Logger.layer([Logger.make(({ message }) => void logged.push(String(message)))])
         const commit = participant.commit(tx).pipe(
           Effect.provide(logger),
           Effect.provideService(CurrentProblems, problems as never)
         )
         yield* participant.prepare(tx, add("x"))
         yield* sql.unsafe(`${command} PREPARED 'synod:a:p:a:1:1'`)
-        yield* Effect.zipRight(commit, commit)
+        yield* Effect.andThen(commit, commit)
         expect(logged).toEqual([expect.stringContaining("prepared transaction synod:a:p:a:1:1")])
         expect([...problems.values()]).toEqual(command === "COMMIT" ? [] : [expect.stringContaining("has undone")])
       })
   )
 
-  it.scopedLive("participants find only their own branches, for any names", () =>
+  it.live("participants find only their own branches, for any names", () =>
     Effect.gen(function*() {
       const { sql } = yield* fresh
       const ids = [
@@ -257,7 +255,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       expect([yield* preparedIn(sql), (yield* itemsIn(sql)).length]).toEqual([[], ids.length])
     }))
 
-  it.scopedLive("a branch that version 0.1.0 prepared is committed by its participant", () =>
+  it.live("a branch that version 0.1.0 prepared is committed by its participant", () =>
     Effect.gen(function*() {
       const { sql } = yield* fresh
       const connection = yield* sql.reserve

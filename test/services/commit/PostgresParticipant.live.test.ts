@@ -1,7 +1,7 @@
-import * as SqlClient from "@effect/sql/SqlClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import * as SqlClient from "effect/sql/SqlClient"
 import * as Stream from "effect/Stream"
 import { buildSync } from "esbuild"
 import { spawnSync } from "node:child_process"
@@ -90,7 +90,7 @@ describe.skipIf(!isInstalled)(
     const settled = (prepared: Effect.Effect<number, unknown>) =>
       Effect.repeat(prepared, { until: (left) => left === 0, schedule: Schedule.spaced(20) })
 
-    it.scopedLive("money is transferred between two databases, or not at all", () =>
+    it.live("money is transferred between two databases, or not at all", () =>
       Effect.gen(function*() {
         const { east, prepared, totals, west } = yield* bank
         const commit = yield* node(join(folder, "moves"), [east.account, west.account])
@@ -104,7 +104,7 @@ describe.skipIf(!isInstalled)(
         expect(yield* totals).toEqual([70, 130])
       }))
 
-    it.scopedLive("prepared transactions survive SIGKILL of the server, and can be completed twice without an effect", () =>
+    it.live("prepared transactions survive SIGKILL of the server, and can be completed twice without an effect", () =>
       Effect.gen(function*() {
         const { prepared, totals, west: { account } } = yield* bank
         const [kept, undone] = ["a:1:1", "a:1:2"] as [TxId, TxId]
@@ -120,7 +120,7 @@ describe.skipIf(!isInstalled)(
         expect([yield* totals, yield* prepared]).toEqual([[100, 105], 0])
       }))
 
-    it.scopedLive.each([["prepared", [100, 100]], ["committing", [70, 130]]] as const)(
+    it.live.each([["prepared", [100, 100]], ["committing", [70, 130]]] as const)(
       "the next coordinator completes a transaction whose coordinator was killed when everything was %s",
       ([moment, expected]) =>
         Effect.gen(function*() {
@@ -148,7 +148,7 @@ describe.skipIf(!isInstalled)(
         return { copy, original, last: partsOf(tx) }
       })
 
-    it.scopedLive("an older copy of a node is refused, and ends no transaction of the newer one", () =>
+    it.live("an older copy of a node is refused, and ends no transaction of the newer one", () =>
       Effect.gen(function*() {
         const { east, prepared, west } = yield* bank
         const { copy, original } = yield* withCopy("older", east.account)
@@ -158,7 +158,7 @@ describe.skipIf(!isInstalled)(
         expect([message, yield* prepared]).toEqual([expect.stringContaining("newer than the data"), before])
       }))
 
-    it.scopedLive("a copy is refused while its original prepares and ends transactions", () =>
+    it.live("a copy is refused while its original prepares and ends transactions", () =>
       Effect.gen(function*() {
         const { east, totals } = yield* bank
         const { copy, last } = yield* withCopy("twin", east.account)
@@ -170,7 +170,7 @@ describe.skipIf(!isInstalled)(
         expect(yield* totals).toEqual([101, 100])
       }))
 
-    it.scopedLive("a node with a wrong owner starts to finish what it has promised, and is refused afterwards", () =>
+    it.live("a node with a wrong owner starts to finish what it has promised, and is refused afterwards", () =>
       Effect.gen(function*() {
         const { east, prepared, totals, west } = yield* bank
         const directory = join(folder, "misnamed")
@@ -179,12 +179,12 @@ describe.skipIf(!isInstalled)(
           ...one,
           [ownerKey]: { ...one[ownerKey], name: "other" }
         }))
-        yield* Effect.scoped(Effect.zipRight(node(directory, participants), settled(prepared)))
+        yield* Effect.scoped(Effect.andThen(node(directory, participants), settled(prepared)))
         expect(yield* totals).toEqual([70, 130])
         expect((yield* Effect.flip(node(directory, participants))).message).toContain("has the owner other")
       }))
 
-    it.scopedLive("a server without prepared transactions is refused with advice", () =>
+    it.live("a server without prepared transactions is refused with advice", () =>
       Effect.gen(function*() {
         const sql = yield* connect(server.port, "east")
         const off = {

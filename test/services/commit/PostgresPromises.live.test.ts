@@ -1,12 +1,11 @@
 /** A participant in PostgreSQL that has voted yes can commit, whatever its work did and whoever waits for it. */
-import * as SqlClient from "@effect/sql/SqlClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
-import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
+import * as SqlClient from "effect/sql/SqlClient"
 import * as Stream from "effect/Stream"
 import * as Network from "synod/network/Network"
 import type { TxId } from "synod/services/commit/AtomicCommit"
@@ -16,6 +15,7 @@ import * as Storage from "synod/storage/Storage"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
 import { clientOf, kinds, runScript } from "../../network/postgresClient.js"
+import * as OldRandom from "../../old/Random.js"
 import { inSoak } from "../../scale.js"
 import { quiet } from "../support.js"
 
@@ -72,7 +72,7 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
   })
 
   const pools = kinds.flatMap((kind) => [2, ...inSoak(1, 5)].map((max) => ({ kind, max })))
-  it.scopedLive.each(pools)(
+  it.live.each(pools)(
     "law: more transactions on one row than a pool of $max holds all end ($kind connections)",
     ({ kind, max }) =>
       quiet(Effect.gen(function*() {
@@ -87,7 +87,7 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
         })
         const context = yield* Layer.build(Layer.provide(layer, [Network.layerMemory(), Storage.layerMemory]))
         const { run } = Context.get(context, TwoPhaseCommit.TwoPhaseCommit)
-        const random = Random.make(max)
+        const random = OldRandom.make(max)
         const wanted = yield* Effect.replicateEffect(Effect.map(random.next, (number) => number < 0.7), 12)
         const outcomes = yield* Effect.forEach(wanted, (isWanted) =>
           run([
@@ -101,26 +101,26 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
       }))
   )
 
-  it.scopedLive("work waits for a connection if the server allows only as many as the pool has", () =>
+  it.live("work waits for a connection if the server allows only as many as the pool has", () =>
     Effect.gen(function*() {
       const { admin, state } = yield* fresh
       yield* admin.unsafe("CREATE ROLE limited LOGIN CONNECTION LIMIT 3 IN ROLE tenant")
       const participant = yield* participantOf(yield* clientOf("own", server.port, { max: 3, username: "limited" }))
       yield* Effect.forEach(
         [1, 2, 3, 4, 5, 6].map(txOf),
-        (tx) => Effect.zipRight(participant.prepare(tx, [add]), Effect.eventually(participant.commit(tx))),
+        (tx) => Effect.andThen(participant.prepare(tx, [add]), Effect.eventually(participant.commit(tx))),
         { concurrency: "unbounded" }
       )
       expect(yield* state).toMatchObject({ total: 6, prepared: 0 })
     }))
 
-  it.scopedLive("a branch is recovered and ended while queries of the application wait for it in the whole pool", () =>
+  it.live("a branch is recovered and ended while queries of the application wait for it in the whole pool", () =>
     Effect.gen(function*() {
       const { blocked, state } = yield* fresh
       const sql = yield* clientOf("own", server.port, { max: 2 })
       const participant = yield* participantOf(sql)
       yield* participant.prepare(txOf(1), [add])
-      const waiting = yield* Effect.fork(Effect.all([1, 2, 3].map(() => sql.unsafe(add)), { concurrency: 3 }))
+      const waiting = yield* Effect.forkChild(Effect.all([1, 2, 3].map(() => sql.unsafe(add)), { concurrency: 3 }))
       yield* blocked(2)
       expect([...yield* Stream.runCollect(participant.recover)]).toEqual([txOf(1)])
       yield* participant.commit(txOf(1))
@@ -128,7 +128,7 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
       expect(yield* state).toMatchObject({ total: 4, prepared: 0 })
     }))
 
-  it.scopedLive.each(kinds)(
+  it.live.each(kinds)(
     "interrupted work returns its connection, whether it waits for a row or for the pool (%s connections)",
     (kind) =>
       quiet(Effect.gen(function*() {
@@ -136,7 +136,10 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
         const sql = yield* clientOf(kind, server.port, { max: 2 })
         const participant = yield* participantOf(sql)
         yield* participant.prepare(txOf(1), [add])
-        const waiting = yield* Effect.forEach([2, 3, 4, 5], (i) => Effect.fork(participant.prepare(txOf(i), [add])))
+        const waiting = yield* Effect.forEach(
+          [2, 3, 4, 5],
+          (i) => Effect.forkChild(participant.prepare(txOf(i), [add]))
+        )
         yield* blocked(kind === "own" ? 2 : 1)
         yield* Effect.forEach(waiting.toReversed(), Fiber.interrupt)
         yield* blocked(0)
@@ -156,14 +159,14 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
     "SET default_transaction_isolation = serializable",
     "SET standard_conforming_strings = off"
   ]
-  it.scopedLive.each(kinds.flatMap((kind) => ["an app", "synod"].map((username) => ({ kind, username }))))(
+  it.live.each(kinds.flatMap((kind) => ["an app", "synod"].map((username) => ({ kind, username }))))(
     "law: work of $username that changes its session is ended as decided ($kind connections)",
     ({ kind, username }) =>
       quiet(Effect.gen(function*() {
         const { admin, state } = yield* fresh
         const participant = yield* participantOf(yield* clientOf(kind, server.port, { max: 1, username }))
         const allowed = settings.filter((one) => username === "synod" || !one.includes("AUTHORIZATION"))
-        const random = Random.make(username)
+        const random = OldRandom.make(username)
         let total = 0
         for (const [i, setting] of allowed.entries()) {
           const other = allowed[yield* random.nextIntBetween(0, allowed.length)]!
@@ -177,7 +180,7 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
       }))
   )
 
-  it.scopedLive.each(["ROLE", "SESSION AUTHORIZATION"])(
+  it.live.each(["ROLE", "SESSION AUTHORIZATION"])(
     "a branch belongs to the role of the client, although an earlier user of its connection has set a %s",
     (setting) =>
       Effect.gen(function*() {
@@ -191,7 +194,7 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
       })
   )
 
-  it.scopedLive("a deferred trigger runs with the role of the work", () =>
+  it.live("a deferred trigger runs with the role of the work", () =>
     Effect.gen(function*() {
       const { admin } = yield* fresh
       yield* runScript(
@@ -206,7 +209,7 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
       expect(yield* admin`SELECT seller FROM sale`).toEqual([{ seller: "tenant" }])
     }))
 
-  it.scopedLive("a branch that version 0.2.0 prepared with another role is committed", () =>
+  it.live("a branch that version 0.2.0 prepared with another role is committed", () =>
     Effect.gen(function*() {
       const { state } = yield* fresh
       const sql = yield* clientOf("own", server.port, { username: "an app" })
@@ -221,7 +224,7 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
       expect(yield* state).toMatchObject({ total: 1, prepared: 0 })
     }))
 
-  it.scopedLive("work chooses its isolation level", () =>
+  it.live("work chooses its isolation level", () =>
     Effect.gen(function*() {
       const { admin, state } = yield* fresh
       const participant = yield* participantOf(admin)
@@ -230,7 +233,7 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
       expect(yield* state).toMatchObject({ total: 1, prepared: 0 })
     }))
 
-  it.scopedLive("a vote covers the whole work", () =>
+  it.live("a vote covers the whole work", () =>
     Effect.gen(function*() {
       const { admin, state } = yield* fresh
       const reader = yield* participantOf(admin, "reader", "ReadOnly")

@@ -1,10 +1,10 @@
 /** Whatever its work sends, a branch in PostgreSQL applies all of it or nothing, and leaves its connection as it was. */
-import * as SqlClient from "@effect/sql/SqlClient"
-import * as Statement from "@effect/sql/Statement"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Schedule from "effect/Schedule"
+import * as SqlClient from "effect/sql/SqlClient"
 import * as Stream from "effect/Stream"
 import * as Choice from "synod/core/Choice"
 import type { TxId } from "synod/services/commit/AtomicCommit"
@@ -12,6 +12,7 @@ import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
 import { clientOf, commitUnseen, runScript, usesPg } from "../../network/postgresClient.js"
+import * as OldStatement from "../../old/sql/Statement.js"
 import { quiet } from "../support.js"
 import { ground, start as startNode } from "./support.js"
 
@@ -60,9 +61,9 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       return { admin, careless, make, sql, take, together }
     })
   const voteOf = <A>(prepare: Effect.Effect<A, { readonly reason: string }>) =>
-    Effect.catchAll(prepare, ({ reason }) => Effect.succeed(`no: ${reason}`))
+    Effect.catch(prepare, ({ reason }) => Effect.succeed(`no: ${reason}`))
 
-  it.scopedLive("law: work that answers ReadOnly is read-only exactly if no statement of it has written", () =>
+  it.live("law: work that answers ReadOnly is read-only exactly if no statement of it has written", () =>
     Effect.gen(function*() {
       const { careless, make, take } = yield* fresh()
       const participant = yield* make
@@ -84,19 +85,19 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       }
     }))
 
-  it.scopedLive("law: statements through sql.reserve end with the branch", () =>
+  it.live("law: statements through sql.reserve end with the branch", () =>
     Effect.gen(function*() {
       const { make, sql, take } = yield* fresh({ max: 2 })
       const participant = yield* make
       const write = Effect.scoped(Effect.flatMap(sql.reserve, (connection) => connection.executeRaw(insert, [])))
       for (const [end, rows] of [[participant.abort, 0], [participant.commit, 1]] as const) {
-        yield* Effect.zipRight(participant.prepare(tx, write), end(tx))
+        yield* Effect.andThen(participant.prepare(tx, write), end(tx))
         expect(yield* take).toBe(rows)
       }
-      expect(yield* Effect.zipRight(write, take)).toBe(1)
+      expect(yield* Effect.andThen(write, take)).toBe(1)
     }))
 
-  it.scopedLive("law: a connection whose settings the work has changed is not used again", () =>
+  it.live("law: a connection whose settings the work has changed is not used again", () =>
     Effect.gen(function*() {
       const { make, sql } = yield* fresh()
       const participant = yield* make
@@ -111,7 +112,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       }
     }))
 
-  it.scopedLive("law: of two nodes with one owner, one is refused", () =>
+  it.live("law: of two nodes with one owner, one is refused", () =>
     Effect.gen(function*() {
       const { make } = yield* fresh()
       const begin = (node: string) =>
@@ -122,32 +123,32 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       expect(String(yield* Effect.exit(begin("b")))).toMatch(/has the owner a.*Set owner to \\?"b/)
     }))
 
-  it.scopedLive("an inner transaction that fails undoes its own writes and no others, or the vote is no", () =>
+  it.live("an inner transaction that fails undoes its own writes and no others, or the vote is no", () =>
     Effect.gen(function*() {
       const { make, sql, take } = yield* fresh()
       const participant = yield* make
       const write = sql.unsafe(insert)
-      const failing = (body) => Effect.ignore(sql.withTransaction(Effect.zipRight(body, Effect.fail("no"))))
+      const failing = (body) => Effect.ignore(sql.withTransaction(Effect.andThen(body, Effect.fail("no"))))
       /** Runs `inner` in another fiber while the body of `outer` is open. */
       const within = (outer, inner) =>
         Effect.gen(function*() {
-          const [begun, done] = [yield* Effect.makeLatch(), yield* Effect.makeLatch()]
-          const other = yield* Effect.fork(begun.await.pipe(Effect.zipRight(inner), Effect.zipRight(done.open)))
-          yield* outer(Effect.zipRight(begun.open, done.await))
+          const [begun, done] = [yield* Latch.make(), yield* Latch.make()]
+          const other = yield* Effect.forkChild(begun.await.pipe(Effect.andThen(inner), Effect.andThen(done.open)))
+          yield* outer(Effect.andThen(begun.open, done.await))
           yield* Fiber.join(other)
         })
       // Effect 4 runs inner transactions one after the other, so none can wait for another one
       const overlapping = "forkChild" in Effect ? [] : [
         [within(failing, sql.withTransaction(write)), "no, 0"],
-        [within((wait) => failing(Effect.zipRight(write, wait)), sql.withTransaction(Effect.void)), "no, 0"],
-        [within((wait) => sql.withTransaction(Effect.zipRight(write, wait)), failing(write)), "Prepared, 1"]
+        [within((wait) => failing(Effect.andThen(write, wait)), sql.withTransaction(Effect.void)), "no, 0"],
+        [within((wait) => sql.withTransaction(Effect.andThen(write, wait)), failing(write)), "Prepared, 1"]
       ]
       const cases = [
         ...overlapping,
         [within(failing, write), "no, 0"],
         [within(failing, sql`SELECT 1`), "Prepared, 0"],
         [
-          Effect.zipRight(write, failing(Effect.all([write, sql.withTransaction(write)], { concurrency: 2 }))),
+          Effect.andThen(write, failing(Effect.all([write, sql.withTransaction(write)], { concurrency: 2 }))),
           "Prepared, 1"
         ],
         [
@@ -164,7 +165,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       expect(outcomes).toEqual(cases.map(([, outcome]) => outcome))
     }))
 
-  it.scopedLive("a COMMIT is found also where a backslash escapes a quote", () =>
+  it.live("a COMMIT is found also where a backslash escapes a quote", () =>
     Effect.gen(function*() {
       const { careless, make, take } = yield* fresh()
       const work = careless("SET standard_conforming_strings = off", insert, "SELECT 'it\\'s'; COMMIT; --'")
@@ -172,19 +173,19 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       expect(yield* take).toBe(0)
     }))
 
-  it.scopedLive("a write counts if it is streamed, or sent together with a statement that fails", () =>
+  it.live("a write counts if it is streamed, or sent together with a statement that fails", () =>
     Effect.gen(function*() {
       const { careless, make, sql } = yield* fresh()
       const participant = yield* make
       for (
         const work of [
-          Effect.zipRight(Stream.runDrain(sql`SELECT add()`.stream), careless(fails)),
+          Effect.andThen(Stream.runDrain(sql`SELECT add()`.stream), careless(fails)),
           Effect.all([careless("SELECT add()"), careless(fails), careless("SELECT 1")], { concurrency: 3 })
         ]
       ) expect(yield* voteOf(participant.prepare(tx, Effect.as(work, "ReadOnly")))).toContain("rolled the transaction")
     }))
 
-  it.scopedLive("a write is prepared although its session has a temporary table", () =>
+  it.live("a write is prepared although its session has a temporary table", () =>
     Effect.gen(function*() {
       const { careless, make, take } = yield* fresh()
       const participant = yield* make
@@ -211,7 +212,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
     ["SAVEPOINT s", "ROLLBACK WORK TO s"],
     "CREATE OR REPLACE FUNCTION one() RETURNS int BEGIN ATOMIC SELECT CASE WHEN true THEN 1 END; END"
   ]
-  it.scopedLive.each(endings)(
+  it.live.each(endings)(
     "law: work cannot end its transaction with %s, and may mention it",
     (ending) =>
       Effect.gen(function*() {
@@ -231,16 +232,16 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       })
   )
 
-  it.scopedLive("if work has ended its transaction nevertheless, the vote says that it may be committed", () =>
+  it.live("if work has ended its transaction nevertheless, the vote says that it may be committed", () =>
     Effect.gen(function*() {
       const { careless, make, sql } = yield* fresh()
-      const work = Effect.zipRight(careless(insert), commitUnseen(sql))
+      const work = Effect.andThen(careless(insert), commitUnseen(sql))
       for (const answer of ["ReadOnly", undefined]) {
         expect(yield* voteOf((yield* make).prepare(tx, Effect.as(work, answer)))).toContain("may be committed")
       }
     }))
 
-  it.scopedLive("law: the settings of work hold in its transaction, and end with it", () =>
+  it.live("law: the settings of work hold in its transaction, and end with it", () =>
     Effect.gen(function*() {
       const { make, sql, together } = yield* fresh()
       const participant = yield* make
@@ -259,7 +260,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
         ]
       ) {
         for (const answer of ["ReadOnly", undefined]) {
-          const work = Effect.map(Effect.zipRight(together(...setting.split("; ")), session), (during) => {
+          const work = Effect.map(Effect.andThen(together(...setting.split("; ")), session), (during) => {
             expect(during).not.toEqual(before)
             return answer
           })
@@ -270,7 +271,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       }
     }))
 
-  it.scopedLive("work may use another client of its database, and none of another database", () =>
+  it.live("work may use another client of its database, and none of another database", () =>
     Effect.gen(function*() {
       const { admin, make, sql, take } = yield* fresh()
       const participant = yield* make
@@ -279,7 +280,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       // a transaction of Effect 4 belongs to one client, so there the participant refuses every other one
       if (!usesPg) expect(yield* voteOf(participant.prepare(tx, admin.unsafe(insert)))).toContain("another client")
       let seen = 0
-      yield* Statement.withTransformer(
+      yield* OldStatement.withTransformer(
         participant.prepare(tx, (usesPg ? admin : sql).unsafe(insert)),
         (statement) => Effect.sync(() => (seen++, statement))
       )
@@ -288,7 +289,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       expect(yield* take).toBe(1)
     }))
 
-  it.scopedLive("a branch is committed although the pool had opened all connections that the role may have", () =>
+  it.live("a branch is committed although the pool had opened all connections that the role may have", () =>
     quiet(Effect.gen(function*() {
       const control = yield* clientOf("own", server.port)
       yield* control`CREATE ROLE limited LOGIN IN ROLE tenant`
@@ -299,9 +300,9 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       yield* admin`INSERT INTO item VALUES ('')`
       const work = sql`UPDATE item SET name = name || 'x'`
       yield* participant.prepare(tx, work)
-      const others = yield* Effect.fork(Effect.forEach(
+      const others = yield* Effect.forkChild(Effect.forEach(
         [2, 3, 4, 5].map(txOf),
-        (next) => Effect.zipRight(participant.prepare(next, work), participant.commit(next)),
+        (next) => Effect.andThen(participant.prepare(next, work), participant.commit(next)),
         { concurrency: "unbounded" }
       ))
       yield* Effect.repeat(admin`SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'`, {

@@ -26,7 +26,7 @@ const three = Effect.gen(function*() {
 })
 
 describe("over several nodes", () => {
-  it.scoped("a transaction commits at all nodes; a negative vote has a reason", () =>
+  it.effect("a transaction commits at all nodes; a negative vote has a reason", () =>
     Effect.gen(function*() {
       const { a, b, p, q } = yield* three
       const yes = yield* going(a.commit.run([enlist(at("b"), {}), enlist(at("c"), {})], { await: "allAcked" }))
@@ -36,7 +36,7 @@ describe("over several nodes", () => {
       expect(no).toMatchObject({ reason: "VotedNo", culprit: { node: "c", participant: "store", detail: "sold out" } })
     }))
 
-  it.scoped("an unreachable node aborts it before the others prepare", () =>
+  it.effect("an unreachable node aborts it before the others prepare", () =>
     Effect.gen(function*() {
       const { a, b, begin, c, p } = yield* three
       yield* going(c.stop)
@@ -49,7 +49,7 @@ describe("over several nodes", () => {
       expect(p.calls).toEqual([])
       expect(yield* going(a.commit.outcome(outcome.tx))).toBe("Aborted")
       expect(yield* going(b.commit.outcome(outcome.tx))).toBe("Aborted")
-      const running = yield* Effect.fork(a.commit.run(work))
+      const running = yield* Effect.forkChild(a.commit.run(work))
       yield* going(Effect.sleep(200))
       yield* begin("c")
       expect(yield* going(Fiber.join(running))).toMatchObject({ _tag: "Committed" })
@@ -61,7 +61,7 @@ describe("a single participant at another node", () => {
   const commitOnePhase: Participant<Order>["commitOnePhase"] = (_, { after = 0, vote }) =>
     Effect.delay(vote === "no" ? Effect.fail(new VoteNo({ reason: "sold out" })) : Effect.void, after)
 
-  it.scoped("commits in one phase on request, without a prepare", () =>
+  it.effect("commits in one phase on request, without a prepare", () =>
     Effect.gen(function*() {
       const { a, p } = yield* three
       Object.assign(p, { commitOnePhase })
@@ -75,16 +75,16 @@ describe("a single participant at another node", () => {
       expect(p.calls[0]).toBe("prepare")
     }))
 
-  it.scoped("leaves the outcome unknown if its node crashed before it answered, and executes nothing twice", () =>
+  it.effect("leaves the outcome unknown if its node crashed before it answered, and executes nothing twice", () =>
     Effect.gen(function*() {
       const { a, b, begin, p } = yield* three
       let times = 0
       Object.assign(p, {
-        commitOnePhase: () => Effect.zipRight(Effect.sync(() => times++), Effect.sleep(400))
+        commitOnePhase: () => Effect.andThen(Effect.sync(() => times++), Effect.sleep(400))
       })
       expect(yield* going(a.commit.run([enlist(alone, {})]))).toMatchObject({ _tag: "Committed" })
       expect(times).toBe(1)
-      const running = yield* Effect.fork(Effect.exit(a.commit.run([enlist(alone, {})])))
+      const running = yield* Effect.forkChild(Effect.exit(a.commit.run([enlist(alone, {})])))
       yield* going(Effect.sleep(100))
       yield* going(b.stop)
       yield* begin("b")
@@ -94,7 +94,7 @@ describe("a single participant at another node", () => {
 })
 
 describe("a coordinator that returns", () => {
-  it.scoped("repeats a commit to each participant that missed it", () =>
+  it.effect("repeats a commit to each participant that missed it", () =>
     Effect.gen(function*() {
       const { a, begin, p, q } = yield* three
       q.failures = 1_000
@@ -108,10 +108,10 @@ describe("a coordinator that returns", () => {
       expect(yield* going(again.commit.outcome(outcome.tx))).toBe("Committed")
     }))
 
-  it.scoped("aborts the transactions that it had not decided; until then their participants are in doubt", () =>
+  it.effect("aborts the transactions that it had not decided; until then their participants are in doubt", () =>
     Effect.gen(function*() {
       const { a, b, begin, p, q } = yield* three
-      yield* Effect.fork(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 500 })]))
+      yield* Effect.forkChild(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 500 })]))
       yield* going(Effect.sleep(100))
       yield* going(a.stop)
       const [doubt] = yield* b.commit.inDoubt
@@ -124,10 +124,10 @@ describe("a coordinator that returns", () => {
 })
 
 describe("a coordinator that does not return", () => {
-  it.scoped("leaves participants in doubt if all voted yes: two-phase commit blocks until an operator decides", () =>
+  it.effect("leaves participants in doubt if all voted yes: two-phase commit blocks until an operator decides", () =>
     Effect.gen(function*() {
       const { a, b, begin, c, p, q } = yield* three
-      yield* Effect.fork(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 200 })]))
+      yield* Effect.forkChild(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 200 })]))
       yield* going(Effect.sleep(100))
       yield* going(a.stop) // before the second vote
       yield* going(Effect.sleep(500))
@@ -146,12 +146,12 @@ describe("a coordinator that does not return", () => {
       expect(yield* b.commit.inDoubt).toEqual([])
     }))
 
-  it.scoped("blocks no participant if one that has not voted is reachable, because it then refuses to vote yes", () =>
+  it.effect("blocks no participant if one that has not voted is reachable, because it then refuses to vote yes", () =>
     Effect.gen(function*() {
       const { a, c, p, q } = yield* three
       // the coordinator learns the epochs, by which c knows that no former disk has voted
       yield* going(a.commit.run([enlist(at("b"), {}), enlist(at("c"), {})], { await: "allAcked" }))
-      yield* Effect.fork(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 60_000 })]))
+      yield* Effect.forkChild(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 60_000 })]))
       yield* going(Effect.sleep(100))
       yield* going(a.stop)
       yield* going(Effect.sleep(5_000), 200)
@@ -162,11 +162,11 @@ describe("a coordinator that does not return", () => {
 })
 
 describe("a crash of the node's actor", () => {
-  it.scoped("does not crash the caller, which learns the outcome", () =>
+  it.effect("does not crash the caller, which learns the outcome", () =>
     Effect.gen(function*() {
       const [p, q] = [new Recording("p"), new Recording("q")]
       const { commit } = yield* start(yield* ground, { node: "a", nodes: ["a"], participants: [p, q] })
-      const running = yield* Effect.fork(commit.run([enlist(p, {}), enlist(q, { after: 200 })]))
+      const running = yield* Effect.forkChild(commit.run([enlist(p, {}), enlist(q, { after: 200 })]))
       yield* going(Effect.sleep(100))
       yield* commit.crash(new Error("bug"))
       expect(yield* going(Fiber.join(running))).toMatchObject({ _tag: "Aborted", reason: "CoordinatorRecovered" })

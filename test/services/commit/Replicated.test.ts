@@ -3,7 +3,6 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -21,7 +20,7 @@ const nodes = ["a", "b", "c"]
 
 const start = (ground: Ground, node: string, store: Recording) =>
   Effect.gen(function*() {
-    const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+    const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
     const layer = TwoPhaseCommit.layerReplicated({
       node,
       nodes,
@@ -54,14 +53,14 @@ const slow = Effect.gen(function*() {
         if (_tag === "Forget") return Effect.tap(executed, () => Deferred.succeed(forgotten, undefined))
         return decision === "commit"
           ? Effect.tap(executed, Effect.sleep(500))
-          : Effect.zipRight(Deferred.await(forgotten), executed)
+          : Effect.andThen(Deferred.await(forgotten), executed)
       }
     }))
   return { ...consensus, replicate }
 })
 
 describe("decisions in a replicated log", () => {
-  it.scoped("a transaction that the log has forgotten counts as committed: a client whose coordinator crashed learns this", () =>
+  it.effect("a transaction that the log has forgotten counts as committed: a client whose coordinator crashed learns this", () =>
     Effect.gen(function*() {
       const store = new Recording("store")
       const layer = TwoPhaseCommit.layerReplicated({ node: "a", nodes: ["a"], participants: [store], seed: 1 }).pipe(
@@ -70,7 +69,7 @@ describe("decisions in a replicated log", () => {
         Layer.provide(Layer.succeedContext(yield* ground))
       )
       const commit = Context.get(yield* going(Layer.build(layer)), TwoPhaseCommit.TwoPhaseCommit)
-      const running = yield* Effect.fork(commit.run([enlist(store, {})]))
+      const running = yield* Effect.forkChild(commit.run([enlist(store, {})]))
       yield* going(Effect.sleep(200))
       yield* commit.crash(new Error("bug"))
       const outcome = yield* going(Fiber.join(running))
@@ -78,7 +77,7 @@ describe("decisions in a replicated log", () => {
       expect(yield* going(commit.outcome(outcome.tx))).toBe("Committed")
     }))
 
-  it.scoped("a coordinator that crashes blocks no participant", () =>
+  it.effect("a coordinator that crashes blocks no participant", () =>
     Effect.gen(function*() {
       const under = yield* ground
       const [o, p, q] = [new Recording("store"), new Recording("store"), new Recording("store")]
@@ -87,7 +86,7 @@ describe("decisions in a replicated log", () => {
       const c = yield* start(under, "c", q)
       const yes = yield* going(a.commit.run([enlist(at("b"), {}), enlist(at("c"), {})], { await: "allAcked" }))
       expect([[...p.committed], [...q.committed]]).toEqual([[yes.tx], [yes.tx]])
-      yield* Effect.fork(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 200 })]))
+      yield* Effect.forkChild(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 200 })]))
       yield* going(Effect.sleep(100))
       yield* going(a.stop)
       yield* going(Effect.sleep(8_000), 100)

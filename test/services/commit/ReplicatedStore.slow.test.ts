@@ -1,7 +1,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -23,14 +22,14 @@ const nodes = ["a", "b", "c"]
 /** A node with its own store, and with a store that all nodes share. */
 const start = (ground: Ground, node: string) =>
   Effect.gen(function*() {
-    const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+    const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
     const log = yield* Layer.buildWithScope(
       Layer.provide(Raft.layer({ node, nodes, seed: node.charCodeAt(0) }), Layer.succeedContext(ground)),
       scope
     )
     const accounts = yield* TransactionalStore.makeReplicated({ node, name: "accounts" }).pipe(
       Effect.provideService(Consensus, Context.get(log, Consensus)),
-      Scope.extend(scope)
+      Scope.provide(scope)
     )
     const own = new Recording("store")
     const layer = TwoPhaseCommit.layerPaxosCommit({
@@ -58,7 +57,7 @@ const accountsAt = (node: string) => ({ node: NodeId.make(node), id: "accounts",
 const add = (amount: number, least?: number): ReadonlyArray<Operation> => [{ _tag: "Add", key: "x", amount, least }]
 
 describe("a store in a replicated log, as a participant", () => {
-  it.scoped("can be enlisted at any node, and all nodes read the same values", () =>
+  it.effect("can be enlisted at any node, and all nodes read the same values", () =>
     Effect.gen(function*() {
       const { a, b, c } = yield* three
       const yes = yield* going(
@@ -72,25 +71,27 @@ describe("a store in a replicated log, as a participant", () => {
       for (const { accounts } of [a, b, c]) expect(yield* going(accounts.get("x"))).toEqual(Option.some("5"))
     }))
 
-  it.scoped("a transaction that waits for a lock gets it when the other transaction ends at any node", () =>
+  it.effect("a transaction that waits for a lock gets it when the other transaction ends at any node", () =>
     Effect.gen(function*() {
       const { a, b, c } = yield* three
-      const first = yield* Effect.fork(a.commit.run([enlist(accountsAt("a"), add(1)), enlist(at("b"), { after: 500 })]))
+      const first = yield* Effect.forkChild(
+        a.commit.run([enlist(accountsAt("a"), add(1)), enlist(at("b"), { after: 500 })])
+      )
       yield* going(Effect.sleep(300))
-      const second = yield* Effect.fork(b.commit.run([enlist(accountsAt("b"), add(1)), enlist(at("c"), {})]))
-      const reading = yield* Effect.fork(c.accounts.get("x"))
+      const second = yield* Effect.forkChild(b.commit.run([enlist(accountsAt("b"), add(1)), enlist(at("c"), {})]))
+      const reading = yield* Effect.forkChild(c.accounts.get("x"))
       yield* going(Effect.sleep(100))
-      expect(yield* Fiber.poll(reading)).toEqual(Option.none())
+      expect(yield* Effect.sync(() => Option.fromUndefinedOr(reading.pollUnsafe()))).toEqual(Option.none())
       const ended = yield* going(Effect.all([Fiber.join(first), Fiber.join(second)]))
       expect(ended.map(({ _tag }) => _tag)).toEqual(["Committed", "Committed"])
       expect(yield* going(c.accounts.get("x"))).toEqual(Option.some("2"))
     }))
 
-  it.scoped("a transaction survives the node that prepared it: the others commit it and release its locks", () =>
+  it.effect("a transaction survives the node that prepared it: the others commit it and release its locks", () =>
     Effect.gen(function*() {
       const { a, b, c } = yield* three
       // b votes yes and stops before the decision, whether it leads the log or not
-      yield* Effect.fork(a.commit.run([enlist(accountsAt("b"), add(7)), enlist(at("c"), { after: 600 })]))
+      yield* Effect.forkChild(a.commit.run([enlist(accountsAt("b"), add(7)), enlist(at("c"), { after: 600 })]))
       yield* going(Effect.sleep(400))
       yield* going(b.stop)
       yield* going(Effect.sleep(15_000), 100)

@@ -26,7 +26,9 @@ const three = (...kinds: Array<Kind>) =>
     const cluster = yield* Nodes.make()
     const stores = nodes.map(() => new Recording("store"))
     const lines: Array<string> = []
-    const logger = Logger.add(Logger.make(({ message }) => void lines.push(String(message))))
+    const logger = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))], {
+      mergeWithExisting: true
+    })
     const all = yield* Effect.forEach(nodes, (node, i) => {
       const participants = [TwoPhaseCommit.shared(stores[i]!, order)]
       const layer = Layer.suspend(() => layers[kinds[i]!]({ node, nodes, participants, prepareTimeout: 900 }))
@@ -36,7 +38,7 @@ const three = (...kinds: Array<Kind>) =>
     const [a, b, store] = [all[0]!, all[1]!, stores[1]!]
     const run = a.run(TwoPhaseCommit.run([enlist(at("b"), {}), enlist(at("c"), { after: 400 })], { await: "decision" }))
     /** b votes yes, and misses the commit. */
-    const half = Effect.zipRight(Effect.fork(Effect.delay(b.kill, 200)), run)
+    const half = Effect.andThen(Effect.forkChild(Effect.delay(b.kill, 200)), run)
     return { a, all, b, half, kinds, log: () => lines.join("\n"), run, store }
   })
 
@@ -61,7 +63,7 @@ it.sim(
   once,
   Effect.gen(function*() {
     const { a, kinds, run, store } = yield* three("layerReplicated", "layerReplicated", "layerReplicated")
-    yield* Effect.all([Effect.fork(Effect.exit(run)), Effect.sleep(200), a.kill])
+    yield* Effect.all([Effect.forkChild(Effect.exit(run)), Effect.sleep(200), a.kill])
     const [tx] = store.prepared
     kinds[0] = "layer"
     yield* Effect.all([a.restart(), rest, rest])
@@ -78,7 +80,7 @@ for (const [former, later] of [["layer", "layerPaxosCommit"], ["layerPaxosCommit
       const { all, b, half, kinds, run, store } = yield* three(former, former, former)
       const { tx } = yield* half
       const change = (kind: Kind) => (kinds.fill(kind), Effect.all([...all.map((one) => one.restart()), rest, rest]))
-      yield* Effect.zipRight(rest, change(later))
+      yield* Effect.andThen(rest, change(later))
       expect(yield* b.status).toBe("failed")
       yield* change(former)
       expect([...store.committed]).toEqual([tx])

@@ -14,7 +14,7 @@ import { expect } from "vitest"
 import { isSoak } from "../../scale.js"
 import { it } from "../../simulated.js"
 
-class Store extends Context.Tag("Store")<Store, TransactionalStore.TransactionalStore>() {}
+class Store extends Context.Service<Store, TransactionalStore.TransactionalStore>()("Store") {}
 
 const nodes = ["a", "b", "c"]
 const { payload } = TransactionalStore
@@ -26,11 +26,11 @@ const crashTwice = (hosts: ReadonlyArray<string>, isPaxos: boolean) =>
     const calls: Array<string> = []
     const note = (call: string) => Effect.sync(() => void calls.push(call))
     const layerOf = (node: string) =>
-      Layer.unwrapScoped(Effect.map(TransactionalStore.makeReplicated({ node, name: "store" }), (store) => {
+      Layer.unwrap(Effect.map(TransactionalStore.makeReplicated({ node, name: "store" }), (store) => {
         const slow: typeof store = {
           ...store,
-          prepare: (tx, work) => Effect.zipRight(note("prepare"), Effect.delay(store.prepare(tx, work), 1_000)),
-          abort: (tx) => Effect.zipRight(store.abort(tx), note("abort"))
+          prepare: (tx, work) => Effect.andThen(note("prepare"), Effect.delay(store.prepare(tx, work), 1_000)),
+          abort: (tx) => Effect.andThen(store.abort(tx), note("abort"))
         }
         const participants = [TwoPhaseCommit.shared(node === "b" ? slow : store, payload)]
         const options = { node, nodes, participants, prepareTimeout, retryInterval: 3_000 }
@@ -44,7 +44,7 @@ const crashTwice = (hosts: ReadonlyArray<string>, isPaxos: boolean) =>
     const work = hosts.map((node) =>
       TwoPhaseCommit.enlist({ node, id: "store", payload }, [{ _tag: "Put", key: node, value: node }])
     )
-    const running = yield* Effect.fork(a.run(TwoPhaseCommit.run(work)))
+    const running = yield* Effect.forkChild(a.run(TwoPhaseCommit.run(work)))
     yield* Effect.sleep(500)
     yield* b.run(Effect.flatMap(TwoPhaseCommit.TwoPhaseCommit, ({ crash }) => crash(new Error("planted"))))
     yield* Effect.delay(b.kill, 1_000)
@@ -73,7 +73,7 @@ for (const isPaxos of [false, true]) {
 /** Nodes of Paxos Commit, whose votes follow their promises after 15 seconds. */
 const hesitant = Effect.gen(function*() {
   const layerOf = (node: string) =>
-    Layer.unwrapScoped(Effect.map(TransactionalStore.makeReplicated({ node, name: "store" }), (store) => {
+    Layer.unwrap(Effect.map(TransactionalStore.makeReplicated({ node, name: "store" }), (store) => {
       const slow: typeof store = {
         ...store,
         commitOnePhase: undefined,
@@ -101,7 +101,7 @@ it.sim(
   once,
   Effect.gen(function*() {
     const { a, b, c, cluster } = yield* hesitant
-    const running = yield* Effect.fork(
+    const running = yield* Effect.forkChild(
       a.run(TwoPhaseCommit.run([TwoPhaseCommit.enlist({ node: "a", id: "store", payload }, put)]))
     )
     yield* Effect.delay(cluster.cut(a, [b, c]), 500)
@@ -134,7 +134,7 @@ it.sim(
     const [a, b, , d] = yield* Effect.forEach(nodes, (node) =>
       cluster.start(
         node,
-        Layer.scoped(Store, TransactionalStore.makeReplicated({ node, name: "store" })).pipe(
+        Layer.effect(Store, TransactionalStore.makeReplicated({ node, name: "store" })).pipe(
           Layer.provide(Pbft.layer({ node, nodes, authentication }))
         )
       ))

@@ -45,7 +45,7 @@ const bank = (westLate: Delay = () => 0, eastLate: Delay = westLate) =>
   })
 
 describe("a transactional store", () => {
-  it.scoped("votes no for a value that it cannot store", () =>
+  it.effect("votes no for a value that it cannot store", () =>
     Effect.gen(function*() {
       const { commit, east } = yield* bank()
       const outcome = yield* going(commit.run([enlist(east, [{ _tag: "Put", key: "x", value: 5 as never }])]))
@@ -53,7 +53,7 @@ describe("a transactional store", () => {
       expect(yield* going(east.get("x"))).toEqual(Option.none())
     }))
 
-  it.scoped("executes a whole transaction or nothing", () =>
+  it.effect("executes a whole transaction or nothing", () =>
     Effect.gen(function*() {
       const { balances, commit, east, west } = yield* bank()
       const move = (amount: number) =>
@@ -64,7 +64,7 @@ describe("a transactional store", () => {
       expect(yield* going(balances)).toEqual([70, 0, 30, 0])
     }))
 
-  it.scoped("ends a deadlock by the timeout for votes, and then continues", () =>
+  it.effect("ends a deadlock by the timeout for votes, and then continues", () =>
     Effect.gen(function*() {
       // the shorter transaction is the first to lock in the west, and the longer one in the east
       const { commit, east, west } = yield* bank((length) => 20 * length, (length) => 60 - 20 * length)
@@ -75,7 +75,7 @@ describe("a transactional store", () => {
       expect((yield* going(run(add("x", 1))))._tag).toBe("Committed")
     }))
 
-  it.scoped("a transaction that is aborted while it waits for a lock does not take it later", () =>
+  it.effect("a transaction that is aborted while it waits for a lock does not take it later", () =>
     Effect.gen(function*() {
       const { balances, commit, east, west } = yield* bank("none")
       const holder = "b:1:1" as TwoPhaseCommit.TxId
@@ -87,7 +87,7 @@ describe("a transactional store", () => {
       expect(yield* going(balances)).toEqual([6, 0, 1, 0])
     }))
 
-  it.scoped("commits many transactions at once, also those that wait for each other", () =>
+  it.effect("commits many transactions at once, also those that wait for each other", () =>
     Effect.gen(function*() {
       const { commit, east, west } = yield* bank("none")
       const keys = Array.from({ length: 50 }, (_, i) => `k${i}`)
@@ -98,7 +98,7 @@ describe("a transactional store", () => {
       expect(yield* commit.inDoubt).toEqual([])
     }))
 
-  it.scoped.each(["in fibers", "directly"])(
+  it.effect.each(["in fibers", "directly"])(
     "the sum does not change while stores that prepare %s and the coordinator crash",
     (how) =>
       Effect.gen(function*() {
@@ -117,7 +117,7 @@ describe("a transactional store", () => {
         })
         const crashing = Effect.forEach(
           [east, commit, west, commit, east],
-          (one) => Effect.zipRight(Effect.sleep(60), one.crash(new Error("bug"))),
+          (one) => Effect.andThen(Effect.sleep(60), one.crash(new Error("bug"))),
           { discard: true }
         )
         yield* going(Effect.all([moving, crashing], { concurrency: 2 }))

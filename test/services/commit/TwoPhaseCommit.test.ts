@@ -3,6 +3,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { IllegalTransaction, Transient, VoteNo } from "synod/services/commit/AtomicCommit"
 import type { Participant } from "synod/services/TwoPhaseCommit"
@@ -25,7 +26,7 @@ const elapsed = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   })
 
 describe("the outcome", () => {
-  it.scoped("is commit if all vote yes, and all participants commit", () =>
+  it.effect("is commit if all vote yes, and all participants commit", () =>
     Effect.gen(function*() {
       const { commit, p, q } = yield* one
       const outcome = yield* going(commit.run([enlist(p, {}), enlist(q, {})], { await: "allAcked" }))
@@ -34,7 +35,7 @@ describe("the outcome", () => {
       expect(yield* going(commit.outcome(outcome.tx))).toBe("Committed")
     }))
 
-  it.scoped("is returned when all participants have committed", () =>
+  it.effect("is returned when all participants have committed", () =>
     Effect.gen(function*() {
       const { p, run } = yield* one
       p.failures = 3
@@ -42,18 +43,18 @@ describe("the outcome", () => {
       expect([...p.committed]).toEqual([tx])
     }))
 
-  it.scoped("is not returned while a participant stays away", () =>
+  it.effect("is not returned while a participant stays away", () =>
     Effect.gen(function*() {
       const { p, run } = yield* one
       p.failures = Infinity
-      const running = yield* Effect.fork(run({}, {}))
+      const running = yield* Effect.forkChild(run({}, {}))
       yield* going(Effect.sleep("1 minute"), 1_000)
-      expect((yield* Fiber.poll(running))._tag).toBe("None")
+      expect((yield* Effect.sync(() => Option.fromUndefinedOr(running.pollUnsafe())))._tag).toBe("None")
       p.failures = 0
       expect([(yield* going(Fiber.join(running), 1_000))._tag, p.committed.size]).toEqual(["Committed", 1])
     }))
 
-  it.scoped("is abort at the first no: no caller waits for a slow vote, and no participant stays prepared", () =>
+  it.effect("is abort at the first no: no caller waits for a slow vote, and no participant stays prepared", () =>
     Effect.gen(function*() {
       const { commit, p, q, run } = yield* one
       const [outcome, millis] = yield* going(elapsed(run({ vote: "no" }, { after: 400 })))
@@ -68,7 +69,7 @@ describe("the outcome", () => {
       expect(yield* going(commit.outcome(outcome.tx))).toBe("Aborted")
     }))
 
-  it.scoped("names a deadlock, and a participant that threw or left", () =>
+  it.effect("names a deadlock, and a participant that threw or left", () =>
     Effect.gen(function*() {
       const { run } = yield* one
       expect(yield* going(run({}, { vote: "deadlock" }))).toMatchObject({ reason: "Deadlock" })
@@ -82,7 +83,7 @@ describe("the outcome", () => {
       })
     }))
 
-  it.scoped("takes as long as the slowest vote, because participants prepare at the same time", () =>
+  it.effect("takes as long as the slowest vote, because participants prepare at the same time", () =>
     Effect.gen(function*() {
       const { run } = yield* one
       const [outcome, millis] = yield* going(elapsed(run({ after: 300 }, { after: 300 })))
@@ -90,7 +91,7 @@ describe("the outcome", () => {
       expect(millis).toBeLessThan(400)
     }))
 
-  it.scoped("is abort if a vote is late, and names the participant", () =>
+  it.effect("is abort if a vote is late, and names the participant", () =>
     Effect.gen(function*() {
       const { commit, p, q } = yield* one
       const work = [enlist(p, {}), enlist(q, { after: 60_000 })]
@@ -101,7 +102,7 @@ describe("the outcome", () => {
       expect(p.prepared.size).toBe(0)
     }))
 
-  it.scoped("stays commit if participants fail to commit at first: the commit is repeated until it succeeds", () =>
+  it.effect("stays commit if participants fail to commit at first: the commit is repeated until it succeeds", () =>
     Effect.gen(function*() {
       const { p, run } = yield* one
       p.failures = 3
@@ -112,7 +113,7 @@ describe("the outcome", () => {
 })
 
 describe("a participant with nothing to commit", () => {
-  it.scoped("gets no message after its vote", () =>
+  it.effect("gets no message after its vote", () =>
     Effect.gen(function*() {
       const { p, q, run } = yield* one
       expect((yield* going(run({ vote: "ReadOnly" }, {})))._tag).toBe("Committed")
@@ -132,14 +133,14 @@ describe("a single participant", () => {
       return exit
     })
 
-  it.scoped("commits in one phase if it can", () =>
+  it.effect("commits in one phase if it can", () =>
     Effect.gen(function*() {
       expect(yield* alone(() => Effect.void)).toMatchObject({ value: { _tag: "Committed" } })
       const no = yield* alone(() => Effect.fail(new VoteNo({ reason: "sold out" })))
       expect(no).toMatchObject({ value: { _tag: "Aborted", reason: "VotedNo" } })
     }))
 
-  it.scoped("leaves the outcome unknown if its answer is lost, unless it can be asked again", () =>
+  it.effect("leaves the outcome unknown if its answer is lost, unless it can be asked again", () =>
     Effect.gen(function*() {
       const lost = () => Effect.fail(new Transient({ reason: "connection closed" }))
       expect(yield* alone(lost)).toMatchObject({ cause: { error: { _tag: "InDoubt" } } })
@@ -148,22 +149,22 @@ describe("a single participant", () => {
 })
 
 describe("an interrupted caller", () => {
-  it.scoped("before the decision aborts", () =>
+  it.effect("before the decision aborts", () =>
     Effect.gen(function*() {
       const { p, run } = yield* one
-      const running = yield* Effect.fork(run({}, { after: 1_000 }))
+      const running = yield* Effect.forkChild(run({}, { after: 1_000 }))
       yield* going(Effect.sleep(100))
       const exit = yield* going(Fiber.interrupt(running))
-      expect(Exit.isInterrupted(exit)).toBe(true)
+      expect(Exit.hasInterrupts(exit)).toBe(true)
       yield* going(Effect.sleep(100))
       expect(p.calls).toEqual(["prepare", "abort"])
     }))
 
-  it.scoped("after the decision has no effect", () =>
+  it.effect("after the decision has no effect", () =>
     Effect.gen(function*() {
       const { commit, p, q } = yield* one
       p.failures = 20
-      const running = yield* Effect.fork(commit.run([enlist(p, {}), enlist(q, {})], { await: "allAcked" }))
+      const running = yield* Effect.forkChild(commit.run([enlist(p, {}), enlist(q, {})], { await: "allAcked" }))
       yield* going(Effect.sleep(100))
       yield* going(Fiber.interrupt(running))
       const [tx] = q.committed
@@ -175,7 +176,7 @@ describe("an interrupted caller", () => {
 })
 
 describe("an invalid transaction", () => {
-  it.scoped("is refused before any participant is asked", () =>
+  it.effect("is refused before any participant is asked", () =>
     Effect.gen(function*() {
       const { commit, p } = yield* one
       const stranger = new Recording("z")
@@ -193,17 +194,17 @@ describe("an invalid transaction", () => {
       expect(p.calls).toEqual([])
     }))
 
-  it.scoped("says how to enlist a participant that this node does not host", () =>
+  it.effect("says how to enlist a participant that this node does not host", () =>
     Effect.gen(function*() {
       const { commit } = yield* one
       const run = commit.run([enlist(new Recording("s"), {})])
-      const message = yield* Effect.catchAllDefect(run, (defect) => Effect.succeed((defect as Error).message))
+      const message = yield* Effect.catchDefect(run, (defect) => Effect.succeed((defect as Error).message))
       expect(message).toMatch(/UnknownParticipant: s\. This node does not host .*TwoPhaseCommit\.shared/)
     }))
 })
 
 describe("transact", () => {
-  it.scoped("commits the work that its body enlisted, and nothing if the body failed", () =>
+  it.effect("commits the work that its body enlisted, and nothing if the body failed", () =>
     Effect.gen(function*() {
       const { commit, p, q } = yield* one
       const value = yield* going(commit.transact((tx) => Effect.as(tx.enlist(enlist(p, {}), enlist(q, {})), 7)))
@@ -211,14 +212,14 @@ describe("transact", () => {
       yield* going(Effect.sleep(100))
       const calls = p.calls.length
       const failed = yield* Effect.flip(
-        commit.transact((tx) => Effect.zipRight(tx.enlist(enlist(p, {})), Effect.fail("changed my mind")))
+        commit.transact((tx) => Effect.andThen(tx.enlist(enlist(p, {})), Effect.fail("changed my mind")))
       )
       expect([failed, p.calls.length]).toEqual(["changed my mind", calls])
       const aborted = yield* going(Effect.flip(commit.transact((tx) => tx.enlist(enlist(p, { vote: "no" })))))
       expect(aborted).toMatchObject({ _tag: "TxAborted", outcome: { reason: "VotedNo" } })
     }))
 
-  it.scoped("commits without any I/O if no participant is enlisted", () =>
+  it.effect("commits without any I/O if no participant is enlisted", () =>
     Effect.gen(function*() {
       const { commit } = yield* one
       expect(yield* commit.transact(() => Effect.succeed("idle"))).toBe("idle")
@@ -226,10 +227,10 @@ describe("transact", () => {
 })
 
 describe("events", () => {
-  it.scoped("report votes, the decision, and its end", () =>
+  it.effect("report votes, the decision, and its end", () =>
     Effect.gen(function*() {
       const { commit, run } = yield* one
-      const seen = yield* Effect.fork(Stream.runCollect(Stream.take(commit.events, 4)))
+      const seen = yield* Effect.forkChild(Stream.runCollect(Stream.take(commit.events, 4)))
       yield* going(Effect.sleep(10))
       yield* going(run({}, {}))
       const events = [...yield* going(Fiber.join(seen))].map(({ _tag }) => _tag)

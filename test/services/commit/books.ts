@@ -18,14 +18,14 @@ interface Control {
   decisions?: Effect.Effect<Decisions, unknown>
 }
 
-export class Books extends Context.Tag("Books")<Books, {
+export class Books extends Context.Service<Books, {
   readonly stores: ReadonlyArray<Store>
   readonly control: Control
   readonly synod: typeof Synod
-}>() {}
+}>()("Books") {}
 
 export const books = (synod = Synod, names = ["east", "west"]) =>
-  Layer.unwrapScoped(Effect.gen(function*() {
+  Layer.unwrap(Effect.gen(function*() {
     const { ReplicatedStateMachine: { Consensus, OutcomeUnknown }, TransactionalStore, TwoPhaseCommit } = synod
     const control: Control = { hanging: 0 }
     const reach = (moment: Moment) =>
@@ -102,7 +102,7 @@ export const strand = (moment: Moment, coordinator: Node, host = coordinator) =>
   Effect.gen(function*() {
     const { control } = yield* host.run(Books)
     control.hangsAt = moment
-    const caller = yield* Effect.fork(Effect.orElseSucceed(coordinator.run(book(host.name)), () => "lost"))
+    const caller = yield* Effect.forkChild(Effect.orElseSucceed(coordinator.run(book(host.name)), () => "lost"))
     yield* soon(Effect.sync(() => control.hanging > 0))
     return caller
   })

@@ -10,7 +10,7 @@ import { branches, node, open } from "./bank.js"
 
 const [port, directory, moment] = process.argv.slice(2)
 
-const die = Effect.zipRight(Effect.sync(() => process.kill(process.pid, "SIGKILL")), Effect.never)
+const die = Effect.andThen(Effect.sync(() => process.kill(process.pid, "SIGKILL")), Effect.never)
 
 const dying = (participant: Participant<number>): Participant<number> => ({
   ...participant,

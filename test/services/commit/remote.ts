@@ -7,10 +7,8 @@ import type { Order } from "./support.js"
 
 export const order = fromSchema(
   Schema.Struct({
-    vote: Schema.optionalWith(Schema.Literal("Prepared", "ReadOnly", "no", "deadlock", "throw", "leave"), {
-      exact: true
-    }),
-    after: Schema.optionalWith(Schema.Number, { exact: true })
+    vote: Schema.optionalKey(Schema.Literals(["Prepared", "ReadOnly", "no", "deadlock", "throw", "leave"])),
+    after: Schema.optionalKey(Schema.Number)
   })
 )
 

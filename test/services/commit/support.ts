@@ -1,7 +1,6 @@
 /** Participants in memory, whose answers a test can delay or refuse, and nodes that commit over them. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
@@ -32,7 +31,7 @@ export class Recording implements Participant<Order> {
   constructor(readonly id: string) {}
 
   prepare(tx: TxId, { after = 0, vote = "Prepared" }: Order): Effect.Effect<"Prepared" | "ReadOnly", VoteNo> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       this.calls.push("prepare")
       if (after > 0) yield* Effect.sleep(after)
       if (vote === "throw") throw new Error("out of paper")
@@ -88,7 +87,7 @@ export const start = (
 ): Effect.Effect<Node, StartError, Scope.Scope> =>
   Effect.gen(function*() {
     const outer = yield* Effect.scope
-    const scope = yield* Scope.fork(outer, ExecutionStrategy.sequential)
+    const scope = yield* Scope.fork(outer, "sequential")
     const built = yield* Layer.buildWithScope(
       Layer.provide(TwoPhaseCommit.layer({ seed: 1, ...options }), Layer.succeedContext(ground)),
       scope

@@ -1,16 +1,16 @@
 /** A node on PostgreSQL that counts each sale in a replicated store and in a table. */
-import * as SqlClient from "@effect/sql/SqlClient"
 import { Context, Effect, Layer, Option } from "effect"
+import * as SqlClient from "effect/sql/SqlClient"
 import { ClusterNode, TransactionalStore, TwoPhaseCommit } from "synod/cluster"
 import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import { connect } from "./bank.js"
 import type { Moment } from "./books.js"
 
-export class Till extends Context.Tag("Till")<Till, {
+export class Till extends Context.Service<Till, {
   readonly store: TransactionalStore.TransactionalStore
   readonly table: TwoPhaseCommit.Participant<string>
   readonly sql: SqlClient.SqlClient
-}>() {}
+}>()("Till") {}
 
 export const till = (
   port: number,
@@ -19,7 +19,7 @@ export const till = (
   database = "postgres"
 ) =>
   Layer.provideMerge(
-    Layer.unwrapScoped(Effect.gen(function*() {
+    Layer.unwrap(Effect.gen(function*() {
       const sql = yield* connect(port, "postgres")
       const store = yield* TransactionalStore.makeReplicated({ name: "sales" })
       const inner = yield* Effect.provideService(

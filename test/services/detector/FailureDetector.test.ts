@@ -1,8 +1,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
@@ -35,14 +35,14 @@ const three = <A, E, R>(layer: (node: string) => Layer.Layer<A, E, R>) =>
     const scope = yield* Effect.scope
     const nodes = yield* Effect.forEach(names, (node) =>
       Effect.gen(function*() {
-        const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)
-        return { context: yield* Scope.extend(Layer.build(layer(node)), own), stop: Scope.close(own, Exit.void) }
+        const own = yield* Scope.fork(scope, "sequential")
+        return { context: yield* Scope.provide(Layer.build(layer(node)), own), stop: Scope.close(own, Exit.void) }
       }))
     return nodes as [typeof nodes[number], typeof nodes[number], typeof nodes[number]] // there are three names
   })
 
 describe("FailureDetector", () => {
-  it.scoped("its changes, and those of an election, fail when the node stops", () =>
+  it.effect("its changes, and those of an election, fail when the node stops", () =>
     going(Effect.gen(function*() {
       const network = Layer.succeedContext(yield* faultyNetwork)
       const [{ context, stop }] = yield* three((node) =>
@@ -60,7 +60,7 @@ describe("FailureDetector", () => {
     })))
 
   for (const [algorithm, layerOf] of Object.entries(layers)) {
-    it.scoped(`${algorithm}: a stopped node is suspected by all, and trusted again when it returns without its memory`, () =>
+    it.effect(`${algorithm}: a stopped node is suspected by all, and trusted again when it returns without its memory`, () =>
       going(Effect.gen(function*() {
         const network = yield* faultyNetwork
         const layer = (node: string) =>
@@ -108,12 +108,12 @@ describe("FailureDetector", () => {
 /** Writes the term of each leadership into `log`, and whether it was interrupted. */
 const reign = (log: Array<string>) => (term: number | undefined) =>
   Effect.onInterrupt(
-    Effect.zipRight(Effect.sync(() => log.push(`leads ${term}`)), Effect.never),
+    Effect.andThen(Effect.sync(() => log.push(`leads ${term}`)), Effect.never),
     () => Effect.sync(() => log.push("interrupted"))
   )
 
 describe("LeaderElection", () => {
-  it.scoped("Omega: the smallest trusted node leads; in a partition each side has a leader until it heals", () =>
+  it.effect("Omega: the smallest trusted node leads; in a partition each side has a leader until it heals", () =>
     going(Effect.gen(function*() {
       const network = yield* faultyNetwork
       const nodes = yield* three((node) =>
@@ -147,7 +147,7 @@ describe("LeaderElection", () => {
       expect(yield* a.whileLeading(() => Effect.succeed("done"))).toBe("done")
     })))
 
-  it.scoped("consensus: terms grow, the old leader is interrupted, and a stopped node's election ends", () =>
+  it.effect("consensus: terms grow, the old leader is interrupted, and a stopped node's election ends", () =>
     going(Effect.gen(function*() {
       const ground = yield* Layer.build(Layer.merge(Network.layerMemory(), Storage.layerMemory))
       const nodes = yield* three((node) =>
@@ -168,7 +168,7 @@ describe("LeaderElection", () => {
       const reigning = yield* Effect.forkScoped(elections[first]!.whileLeading(reign(log)))
       yield* Effect.sleep(50)
       yield* nodes[first]!.stop
-      expect(yield* Effect.flip(Effect.fromFiber(reigning))).toBeInstanceOf(LeaderElection.ElectionEnded)
+      expect(yield* Effect.flip(Fiber.join(reigning))).toBeInstanceOf(LeaderElection.ElectionEnded)
       expect(log).toEqual([`leads ${terms[0]}`, "interrupted"])
       const rest = elections.filter((_, i) => i !== first)
       yield* Effect.raceAll(

@@ -17,15 +17,15 @@ const afterLateWrite = Effect.fnUntraced(function*({ cluster, log, nodes }, { re
   const first = yield* leaderAmong(nodes)
   const others = nodes.filter((node) => node !== first)
   const [isInside, isReplaced, outcome] = [yield* Deferred.make(), yield* Deferred.make(), yield* Deferred.make()]
-  const late = Effect.intoDeferred(write("late"), outcome)
+  const late = Deferred.into(write("late"), outcome)
   const body = Effect.all([soon(read), Deferred.succeed(isInside, true), Deferred.await(isReplaced), late])
-  yield* Effect.fork(first.run(leading(Effect.uninterruptible(body))))
+  yield* Effect.forkChild(first.run(leading(Effect.uninterruptible(body))))
   yield* Deferred.await(isInside)
 
-  yield* Effect.zipRight(cluster.cut(first, others), log.cut(first.name))
+  yield* Effect.andThen(cluster.cut(first, others), log.cut(first.name))
   yield* soon(others[0].run(KeyValue.put("other", "PBFT replaces a leader only for a command")))
   const second = yield* Effect.raceAll(others.map((node) => node.run(leading(Effect.as(soon(read), node)))))
-  yield* Effect.zipRight(cluster.heal, log.heal)
+  yield* Effect.andThen(cluster.heal, log.heal)
   yield* Effect.delay(Deferred.succeed(isReplaced, true), "5 seconds")
   const reason = yield* Effect.match(Deferred.await(outcome), {
     onSuccess: () => "written",
@@ -47,7 +47,7 @@ describe.each(["raft", "multi-paxos", "pbft", "shared log"])("on %s", (foundatio
     const entries = Effect.flatMap(KeyValue.KeyValue, ({ replica }) => Effect.map(replica.stats, (all) => all.entries))
     yield* soon(leader.run(key.write("warm")))
     const before = yield* leader.run(entries)
-    yield* leader.run(Effect.replicateEffect(leading(Effect.zipRight(key.read, key.write("x"))), 5))
+    yield* leader.run(Effect.replicateEffect(leading(Effect.andThen(key.read, key.write("x"))), 5))
     expect((yield* leader.run(entries)) - before).toBeLessThanOrEqual(2 + 5)
   })
 })
@@ -65,7 +65,7 @@ it.sim(
       written.push(next)
     })
     const work = leading(Effect.forever(Effect.delay(Effect.uninterruptible(Effect.ignore(count)), 1)))
-    for (const node of nodes) yield* Effect.fork(node.run(work))
+    for (const node of nodes) yield* Effect.forkChild(node.run(work))
     for (let round = 0; round < 4; round++) {
       const leader = yield* Effect.delay(leaderAmong(nodes), "2 seconds")
       yield* Effect.sleep("1 second")
@@ -85,7 +85,7 @@ story("the fence of an election does not outlast its log", function*() {
     const leader = yield* leaderAmong(nodes)
     const others = nodes.filter((node) => node !== leader)
     yield* cluster.cut(leader, others)
-    yield* Effect.zipRight(leaderAmong(others), cluster.heal)
+    yield* Effect.andThen(leaderAmong(others), cluster.heal)
     yield* Effect.sleep("2 seconds")
   }
   const leader = yield* leaderAmong(nodes)

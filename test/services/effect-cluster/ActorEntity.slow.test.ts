@@ -1,13 +1,13 @@
 /** Actors as entities of Effect's cluster package, as the senders of requests see them. */
-import { Persisted } from "@effect/cluster/ClusterSchema"
-import * as Entity from "@effect/cluster/Entity"
-import * as Rpc from "@effect/rpc/Rpc"
 import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
+import { Persisted } from "effect/cluster/ClusterSchema"
+import * as Entity from "effect/cluster/Entity"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Actor from "synod/actor/Actor"
@@ -63,14 +63,14 @@ const account = (log: Array<string>) =>
   })
 
 const client = Effect.map(Account.client, (make) => make("one"))
-type Client = Effect.Effect.Success<typeof client>
+type Client = Effect.Success<typeof client>
 
 const story = (
   says: string,
   tell: (one: Client, log: Array<string>) => Effect.Effect<unknown, unknown, Scope.Scope>,
   options?: ActorEntity.Options
 ) =>
-  it.scoped(says, () => {
+  it.effect(says, () => {
     const log: Array<string> = []
     const application = ActorEntity.layer(Account, account(log), options).pipe(Layer.provide(ActorSystem.layerLocal()))
     return quiet(going(
@@ -135,10 +135,10 @@ describe("ActorEntity", () => {
     "refuses what exceeds the mailbox, stores what is persisted, and forgets interrupted requests",
     (one, log) =>
       Effect.gen(function*() {
-        const [running, waiting] = [yield* Effect.fork(one.Wait()), yield* Effect.fork(one.Add({ by: 1 }))]
+        const [running, waiting] = [yield* Effect.forkChild(one.Wait()), yield* Effect.forkChild(one.Add({ by: 1 }))]
         yield* Effect.sleep("1 second")
         expect(yield* Effect.flip(one.Notes())).toMatchObject({ _tag: "MailboxFull" })
-        const stored = yield* Effect.fork(one.Store({ by: 8 }))
+        const stored = yield* Effect.forkChild(one.Store({ by: 8 }))
         yield* Effect.sleep("5 seconds")
         expect(log).toEqual(["start one"])
         yield* Fiber.interrupt(waiting)
@@ -150,7 +150,7 @@ describe("ActorEntity", () => {
     { mailboxCapacity: 2 }
   )
 
-  it.scoped("passes a persisted request to another runner if the first one could not finish it", () => {
+  it.effect("passes a persisted request to another runner if the first one could not finish it", () => {
     const shared = soleConsensus()
     const ports: Array<number> = []
     const on = (port: number) =>
@@ -165,10 +165,10 @@ describe("ActorEntity", () => {
         const runners = [yield* runner(1), yield* runner(2)]
         yield* Effect.sleep("5 seconds")
         const ask = Effect.flatMap(Slow.client, (make) => make("one").Store({ by: 7 }))
-        const answers = yield* Effect.forEach(runners, ({ run }) => Effect.fork(run(ask)))
+        const answers = yield* Effect.forEach(runners, ({ run }) => Effect.forkChild(run(ask)))
         yield* Effect.repeat(Effect.sleep("1 second"), { until: () => ports.length > 0 })
         const [first] = ports
-        yield* Effect.forkDaemon(runners[first! - 1]!.leave)
+        yield* Effect.forkDetach(runners[first! - 1]!.leave)
         expect(yield* Fiber.join(answers[2 - first!]!)).toBe(7)
         expect(new Set(ports)).toEqual(new Set([1, 2]))
       }),

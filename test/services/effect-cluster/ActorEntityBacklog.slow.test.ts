@@ -1,11 +1,11 @@
 /** An entity finishes the messages that it has acknowledged, and no message blocks it. */
-import { Persisted } from "@effect/cluster/ClusterSchema"
-import * as Entity from "@effect/cluster/Entity"
-import * as Rpc from "@effect/rpc/Rpc"
 import { describe, expect, it } from "@effect/vitest"
+import { Persisted } from "effect/cluster/ClusterSchema"
+import * as Entity from "effect/cluster/Entity"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Actor from "synod/actor/Actor"
@@ -19,7 +19,7 @@ import { going, quiet } from "../support.js"
 import { lease, start } from "./clusterRunner.js"
 
 const job = { millis: Schema.Int }
-const End = Schema.Literal("interrupt", "stop and interrupt", "stop and owe")
+const End = Schema.Literals(["interrupt", "stop and interrupt", "stop and owe"])
 const Worker = Entity.make("Worker", [
   Rpc.make("Work", { payload: job }),
   Rpc.make("Plan", { payload: job }),
@@ -59,7 +59,7 @@ const world = (options?: ActorEntity.Options, stopMillis = 0) => {
 }
 
 const story = (says: string, tell: () => Effect.Effect<unknown, unknown, Scope.Scope>) =>
-  it.scoped(says, () => quiet(going(Effect.scoped(tell()), 500)))
+  it.effect(says, () => quiet(going(Effect.scoped(tell()), 500)))
 
 describe("ActorEntity: an acknowledged message", () => {
   for (const tag of ["Work", "Plan"] as const) {
@@ -90,7 +90,7 @@ describe("ActorEntity: an acknowledged message", () => {
       const { log, runner } = world()
       const { clientOf, disconnect } = yield* runner(1)
       yield* clientOf("one").Work({ millis: 60_000 })
-      yield* Effect.zipRight(disconnect, Effect.sleep(lease - 4_000))
+      yield* Effect.andThen(disconnect, Effect.sleep(lease - 4_000))
       expect(log).toEqual(["start", "stop"])
     }))
 
@@ -107,7 +107,7 @@ describe("ActorEntity: an acknowledged message", () => {
             yield* Effect.retry(Effect.delay(clientOf("one").Work({ millis: pick([500, 1_500]) }), 1), { times: 20 })
             if (sent === 2) yield* clientOf("one").Quit({ end: "interrupt" }, { discard: true })
           }
-          yield* Effect.zipRight(Effect.sleep(pick([0, 6_000])), leave)
+          yield* Effect.andThen(Effect.sleep(pick([0, 6_000])), leave)
           expect(times("work")).toBe(8)
         })
     )
@@ -135,7 +135,7 @@ describe("ActorEntity", () => {
       const scope = yield* Scope.make()
       const system = Layer.succeedContext(yield* Layer.buildWithScope(ActorSystem.layerLocal(), scope))
       const client = (yield* world().runner(1, system)).clientOf("one")
-      yield* Effect.zipRight(client.Count(), Scope.close(scope, Exit.void))
+      yield* Effect.andThen(client.Count(), Scope.close(scope, Exit.void))
       const exit = yield* Effect.exit(Effect.timeout(client.Work({ millis: 0 }), "10 seconds"))
       expect(String(exit)).toContain("SystemClosing")
     }))

@@ -1,13 +1,13 @@
 /** A persisted message leaves the storage only when the handler of its actor has run. */
-import { Persisted } from "@effect/cluster/ClusterSchema"
-import * as Entity from "@effect/cluster/Entity"
-import * as Rpc from "@effect/rpc/Rpc"
 import { describe, expect, it } from "@effect/vitest"
+import { Persisted } from "effect/cluster/ClusterSchema"
+import * as Entity from "effect/cluster/Entity"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Actor from "synod/actor/Actor"
@@ -22,7 +22,7 @@ import { going, quiet } from "../support.js"
 import { start } from "./clusterRunner.js"
 
 /** What the handler does at its first attempt. Later attempts finish at once. */
-const Kind = Schema.Literal("plain", "slow", "overdue", "stuck", "stash", "requeue", "crash", "stop", "flood")
+const Kind = Schema.Literals(["plain", "slow", "overdue", "stuck", "stash", "requeue", "crash", "stop", "flood"])
 type Kind = typeof Kind.Type
 
 const payload = { number: Schema.Int, kind: Kind }
@@ -82,7 +82,7 @@ const world = (options?: ActorEntity.Options) => {
 }
 
 const story = (says: string, tell: () => Effect.Effect<unknown, unknown, Scope.Scope>) =>
-  it.scoped(says, () => quiet(going(Effect.scoped(tell()), 500)))
+  it.effect(says, () => quiet(going(Effect.scoped(tell()), 500)))
 
 const discard = { discard: true } as const
 
@@ -145,7 +145,7 @@ describe("ActorEntity: a persisted message", () => {
       const first = yield* runner(Layer.succeed(ActorSystem.ActorSystem, system))
       yield* first.client.Debit({ number: 0, kind: "stuck" }, discard)
       yield* Effect.repeat(Effect.sleep(500), { until: () => attempted.size > 0 })
-      const closing = yield* Effect.fork(Scope.close(scope, Exit.void))
+      const closing = yield* Effect.forkChild(Scope.close(scope, Exit.void))
       yield* first.client.Credit({ number: 1, kind: "plain" }, discard)
       yield* Fiber.join(closing)
       yield* first.leave

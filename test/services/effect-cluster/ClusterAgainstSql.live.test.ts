@@ -1,6 +1,6 @@
 /** The same workflows and entities on `ClusterStorage` with a tiny `maxBytes`, and on the package's SQL storage. */
-import * as SqlMessageStorage from "@effect/cluster/SqlMessageStorage"
 import { afterAll, beforeAll, expect, it } from "@effect/vitest"
+import * as SqlMessageStorage from "effect/cluster/SqlMessageStorage"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as ClusterStorage from "synod/services/ClusterStorage"
@@ -24,7 +24,7 @@ afterAll(() => server?.stop())
 const plans = [...inSoak([1, [0, 100, 3_000]] as const), [2, [10, 10, 10, 10, 30_000, 600_000]] as const]
 
 for (const [seed, sizes] of plans) {
-  it.scopedLive.skipIf(!isInstalled)(
+  it.live.skipIf(!isInstalled)(
     `law: ClusterStorage gives the results and the effects of the SQL storage (seed ${seed})`,
     () =>
       quiet(Effect.gen(function*() {

@@ -2,23 +2,23 @@
  * Applications of Effect's cluster package on replicated storages: what happens when a runner leaves, and when it
  * crashes.
  */
-import * as ClusterCron from "@effect/cluster/ClusterCron"
-import { Persisted } from "@effect/cluster/ClusterSchema"
-import * as ClusterWorkflowEngine from "@effect/cluster/ClusterWorkflowEngine"
-import * as Entity from "@effect/cluster/Entity"
-import * as Singleton from "@effect/cluster/Singleton"
-import * as Rpc from "@effect/rpc/Rpc"
 import { describe, expect, it } from "@effect/vitest"
-import * as Activity from "@effect/workflow/Activity"
-import * as DurableClock from "@effect/workflow/DurableClock"
-import * as Workflow from "@effect/workflow/Workflow"
 import * as Clock from "effect/Clock"
+import * as ClusterCron from "effect/cluster/ClusterCron"
+import { Persisted } from "effect/cluster/ClusterSchema"
+import * as ClusterWorkflowEngine from "effect/cluster/ClusterWorkflowEngine"
+import * as Entity from "effect/cluster/Entity"
+import * as Singleton from "effect/cluster/Singleton"
 import * as Cron from "effect/Cron"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
+import * as Activity from "effect/workflow/Activity"
+import * as DurableClock from "effect/workflow/DurableClock"
+import * as Workflow from "effect/workflow/Workflow"
 import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
 import type { Services } from "./clusterRunner.js"
@@ -27,7 +27,7 @@ import { promptDigests } from "./promptDigests.js"
 
 promptDigests()
 
-type Runner<A> = Effect.Effect.Success<ReturnType<typeof start<A, never>>>
+type Runner<A> = Effect.Success<ReturnType<typeof start<A, never>>>
 
 /** Three runners of one application, which knows on which of them it runs. */
 const story = <A>(
@@ -35,10 +35,10 @@ const story = <A>(
   on: (port: number) => Layer.Layer<A, never, Services>,
   tell: (...runners: readonly [Runner<A>, Runner<A>, Runner<A>]) => Effect.Effect<unknown, unknown, Scope.Scope>
 ) =>
-  it.scoped(says, () => {
+  it.effect(says, () => {
     const shared = soleConsensus()
     const one = (port: number) => start(shared, port, on(port))
-    const three = Effect.zipLeft(Effect.all([one(1), one(2), one(3)]), Effect.sleep("8 seconds"))
+    const three = Effect.tap(Effect.all([one(1), one(2), one(3)]), Effect.sleep("8 seconds"))
     return quiet(going(Effect.flatMap(three, (runners) => tell(...runners)), 1_000))
   })
 
@@ -96,7 +96,7 @@ describe("An application of Effect's cluster package", () => {
       Effect.gen(function*() {
         const ask = (runner: typeof runners[0]) =>
           runner.run(Effect.flatMap(Counter.client, (client) => client("one").Add({ by: 7 })))
-        const answers = yield* Effect.forEach(runners, (runner) => Effect.fork(ask(runner)))
+        const answers = yield* Effect.forEach(runners, (runner) => Effect.forkChild(ask(runner)))
         yield* Effect.repeat(Effect.sleep(250), { until: () => attempts.length > 0 })
         yield* runners[attempts[0]! - 1]!.crash
         const others = answers.filter((_, at) => at !== attempts[0]! - 1)
@@ -135,7 +135,7 @@ describe("An application of Effect's cluster package", () => {
     (port) =>
       ClusterCron.make({
         name: "Report",
-        cron: Cron.unsafeParse("*/20 * * * * *"),
+        cron: Cron.parseUnsafe("*/20 * * * * *"),
         execute: Effect.map(Clock.currentTimeMillis, (now) => void fired.push(`${port} ${Math.floor(now / 20_000)}`))
       }),
     (...runners) =>
@@ -152,8 +152,7 @@ describe("An application of Effect's cluster package", () => {
   )
 
   const steps: Array<string> = []
-  const Order = Workflow.make({
-    name: "Order",
+  const Order = Workflow.make("Order", {
     payload: { number: Schema.Int },
     success: Schema.String,
     idempotencyKey: ({ number }) => String(number)
@@ -181,7 +180,7 @@ describe("An application of Effect's cluster package", () => {
         const port = Number(steps[0]!.at(-1))
         yield* runners[port - 1]!.crash
         const other = runners[port % 3]!
-        const poll = Effect.zipRight(Effect.sleep("1 second"), other.run(Order.poll(id)))
+        const poll = Effect.andThen(Effect.sleep("1 second"), other.run(Order.poll(id)))
         const result = yield* Effect.repeat(poll, { until: (found) => found?._tag === "Complete" })
         expect(result).toMatchObject({ exit: { value: "pay, ship" } })
         expect(steps).toEqual([`pay at ${port}`, expect.stringMatching(/^ship at /)])

@@ -1,24 +1,23 @@
 /** A runner that stops or gives up a shard cancels no persisted request. */
-import { Persisted } from "@effect/cluster/ClusterSchema"
-import * as ClusterWorkflowEngine from "@effect/cluster/ClusterWorkflowEngine"
-import * as Entity from "@effect/cluster/Entity"
-import { RunnerAddress } from "@effect/cluster/RunnerAddress"
-import type { Sharding } from "@effect/cluster/Sharding"
-import * as ShardingConfig from "@effect/cluster/ShardingConfig"
-import * as Rpc from "@effect/rpc/Rpc"
 import { describe, expect, it } from "@effect/vitest"
-import * as Activity from "@effect/workflow/Activity"
-import * as Workflow from "@effect/workflow/Workflow"
-import type { WorkflowEngine } from "@effect/workflow/WorkflowEngine"
+import { Persisted } from "effect/cluster/ClusterSchema"
+import * as ClusterWorkflowEngine from "effect/cluster/ClusterWorkflowEngine"
+import * as Entity from "effect/cluster/Entity"
+import { RunnerAddress } from "effect/cluster/RunnerAddress"
+import type { Sharding } from "effect/cluster/Sharding"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as Activity from "effect/workflow/Activity"
+import * as Workflow from "effect/workflow/Workflow"
+import type { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import * as Choice from "synod/core/Choice"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
@@ -36,7 +35,7 @@ const keyed = { payload, success: Schema.String, primaryKey: ({ id }: { readonly
 const Bank = Entity.make("Bank", [Rpc.make("Charge", keyed), Rpc.make("List", { ...keyed, stream: true })])
   .annotateRpcs(Persisted, true)
 const Shop = Entity.make("Shop", [Rpc.make("Buy", keyed)]).annotateRpcs(Persisted, true)
-const Order = Workflow.make({ name: "Order", payload, success: Schema.String, idempotencyKey: ({ id }) => id })
+const Order = Workflow.make("Order", { payload, success: Schema.String, idempotencyKey: ({ id }) => id })
 
 interface Work {
   readonly id: string
@@ -75,7 +74,7 @@ const world = (config: Partial<ShardingConfig.ShardingConfig["Type"]> = {}) => {
             read: (f, options) => Effect.suspend(() => Effect.delay(replica.read(f, options), readMillis))
           }))
       }
-      const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+      const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
       const context = yield* application.pipe(
         Layer.provideMerge(ClusterWorkflowEngine.layer),
         Layer.provideMerge(shardingAt(port)),
@@ -107,11 +106,11 @@ const world = (config: Partial<ShardingConfig.ShardingConfig["Type"]> = {}) => {
       const delayReads = (millis: number) => Effect.sync(() => void (readMillis = millis))
       return { failuresOf, delayReads, leave: Scope.close(scope, Exit.void) }
     })
-  return { start, two: Effect.zipLeft(Effect.all([start(1), start(2)]), Effect.sleep("5 seconds")) }
+  return { start, two: Effect.tap(Effect.all([start(1), start(2)]), Effect.sleep("5 seconds")) }
 }
 
 const story = (says: string, tell: () => Effect.Effect<unknown, unknown, Scope.Scope>) =>
-  it.scoped(says, () => quiet(going(Effect.scoped(tell()), 500)))
+  it.effect(says, () => quiet(going(Effect.scoped(tell()), 500)))
 
 const kinds = Object.keys(calls) as ReadonlyArray<Kind>
 
@@ -119,18 +118,18 @@ describe("A persisted request", () => {
   story("that a runner has not read when it stops is answered by the next runner", () =>
     Effect.gen(function*() {
       const [caller, other] = yield* world().two
-      yield* Effect.zipRight(other.delayReads(4_000), Effect.sleep("1 second"))
-      const failures = yield* Effect.fork(caller.failuresOf(kinds, 0))
-      yield* Effect.zipRight(Effect.sleep(500), other.leave)
+      yield* Effect.andThen(other.delayReads(4_000), Effect.sleep("1 second"))
+      const failures = yield* Effect.forkChild(caller.failuresOf(kinds, 0))
+      yield* Effect.andThen(Effect.sleep(500), other.leave)
       expect(yield* Fiber.join(failures)).toEqual([])
     }))
 
   story("is not cancelled by a runner that interrupts its callers when it stops", () =>
     Effect.gen(function*() {
       const [caller, other] = yield* world({ preemptiveShutdown: false }).two
-      yield* Effect.zipRight(other.delayReads(4_000), Effect.sleep("1 second"))
-      const failures = yield* Effect.fork(caller.failuresOf(["charge"], 3_000))
-      yield* Effect.zipRight(Effect.sleep(500), other.leave)
+      yield* Effect.andThen(other.delayReads(4_000), Effect.sleep("1 second"))
+      const failures = yield* Effect.forkChild(caller.failuresOf(["charge"], 3_000))
+      yield* Effect.andThen(Effect.sleep(500), other.leave)
       expect(yield* Fiber.join(failures)).not.toEqual([])
       yield* Effect.sleep("10 seconds")
       expect(yield* caller.failuresOf(["charge"], 3_000)).toEqual([])
@@ -140,8 +139,8 @@ describe("A persisted request", () => {
     Effect.gen(function*() {
       const { start, two } = world()
       const [caller] = yield* two
-      const failures = yield* Effect.fork(caller.failuresOf(["buy"], 10_000))
-      yield* Effect.zipRight(Effect.sleep(500), Effect.all([start(3), start(4)]))
+      const failures = yield* Effect.forkChild(caller.failuresOf(["buy"], 10_000))
+      yield* Effect.andThen(Effect.sleep(500), Effect.all([start(3), start(4)]))
       expect(yield* Fiber.join(failures)).toEqual([])
     }))
 
@@ -153,7 +152,7 @@ describe("A persisted request", () => {
         const { start, two } = world()
         const [caller, other] = yield* two
         yield* other.delayReads(millis(8))
-        const failures = yield* Effect.fork(Effect.delay(caller.failuresOf(kinds, millis(12)), millis(3)))
+        const failures = yield* Effect.forkChild(Effect.delay(caller.failuresOf(kinds, millis(12)), millis(3)))
         yield* Effect.all([Effect.delay(other.leave, millis(8)), Effect.delay(start(3), millis(8))], { concurrency: 2 })
         expect(yield* Fiber.join(failures)).toEqual([])
       }))

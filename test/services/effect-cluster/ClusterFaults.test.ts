@@ -1,8 +1,8 @@
 /** The messages of a cluster when the consensus refuses, delays or loses something. */
-import { MessageStorage } from "@effect/cluster/MessageStorage"
-import * as ShardId from "@effect/cluster/ShardId"
-import * as Snowflake from "@effect/cluster/Snowflake"
 import { describe, expect, it } from "@effect/vitest"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import * as ShardId from "effect/cluster/ShardId"
+import * as Snowflake from "effect/cluster/Snowflake"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -38,7 +38,7 @@ const story = (
   says: string,
   tell: () => Effect.Effect<unknown, unknown, Scope.Scope | Snowflake.Generator>,
   step = 1_000
-) => it.scoped(says, () => quiet(going(Effect.provide(Effect.scoped(tell()), Snowflake.layerGenerator), step)))
+) => it.effect(says, () => quiet(going(Effect.provide(Effect.scoped(tell()), Snowflake.layerGenerator), step)))
 
 const shards = [ShardId.make("default", 1)]
 
@@ -87,7 +87,7 @@ describe("ClusterStorage", () => {
       const request = yield* order(1)
       yield* storage.saveRequest(request)
       expect(yield* storage.unprocessedMessages(shards)).toHaveLength(1)
-      const reading = yield* Effect.fork(storage.unprocessedMessages(shards))
+      const reading = yield* Effect.forkChild(storage.unprocessedMessages(shards))
       yield* Effect.sleep("1 second")
       yield* storage.saveReply(yield* answer(request, 1))
       yield* storage.clearReplies(request.envelope.requestId)
@@ -125,7 +125,7 @@ describe("ClusterStorage", () => {
           Layer.provide(Raft.layer({ node: "a", nodes: ["a"], maxCommandBytes: 2_000, maxStateBytes: 200_000 })),
           Layer.provide(Layer.succeedContext(ground))
         )
-        let last: Effect.Effect.Success<ReturnType<typeof question>> | undefined
+        let last: Effect.Success<ReturnType<typeof question>> | undefined
         const session = Effect.gen(function*() {
           const storage = yield* MessageStorage
           for (let size = 0; size < 2_400; size += 100) {
@@ -137,7 +137,7 @@ describe("ClusterStorage", () => {
             yield* storage.saveRequest(last = yield* question({ text: "\ufeff😀".repeat(size) }))
           }
         })
-        yield* Effect.repeatN(Effect.provide(session, node), 1)
+        yield* Effect.repeat(Effect.provide(session, node), { times: 1 })
       }),
     50
   )

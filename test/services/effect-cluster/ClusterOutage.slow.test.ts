@@ -1,22 +1,22 @@
 /** Workflows continue after an outage of the consensus, also if it outlasts the leases of the shards. */
-import * as ClusterWorkflowEngine from "@effect/cluster/ClusterWorkflowEngine"
-import { RunnerAddress } from "@effect/cluster/RunnerAddress"
-import * as ShardingConfig from "@effect/cluster/ShardingConfig"
 import { describe, expect, it } from "@effect/vitest"
-import * as Activity from "@effect/workflow/Activity"
-import * as DurableClock from "@effect/workflow/DurableClock"
-import * as Workflow from "@effect/workflow/Workflow"
+import * as ClusterWorkflowEngine from "effect/cluster/ClusterWorkflowEngine"
+import { RunnerAddress } from "effect/cluster/RunnerAddress"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
+import * as Activity from "effect/workflow/Activity"
+import * as DurableClock from "effect/workflow/DurableClock"
+import * as Workflow from "effect/workflow/Workflow"
 import * as Choice from "synod/core/Choice"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
 import { Consensus, Unavailable } from "synod/services/ReplicatedStateMachine"
+import * as OldEffect from "../../old/Effect.js"
 import { seedsTo } from "../../scale.js"
 import { makeConnections } from "../../swarm/workloads/cluster/connections.js"
 import { soleConsensus } from "../soleConsensus.js"
@@ -26,7 +26,7 @@ import { promptDigests } from "./promptDigests.js"
 promptDigests()
 
 const workflow = (name: string) =>
-  Workflow.make({ name, payload: { id: Schema.String }, success: Schema.String, idempotencyKey: ({ id }) => id })
+  Workflow.make(name, { payload: { id: Schema.String }, success: Schema.String, idempotencyKey: ({ id }) => id })
 const [Order, Pay] = [workflow("Order"), workflow("Pay")]
 const activity = (name: string, millis: number) => Activity.make({ name, execute: Effect.sleep(millis) })
 
@@ -34,8 +34,8 @@ const application = Layer.merge(
   Pay.toLayer(({ id }) => Effect.as(activity("charge", 2_000), id)),
   Order.toLayer(({ id }) =>
     activity("pack", 500).pipe(
-      Effect.zipRight(DurableClock.sleep({ name: "wait", duration: 1_000, inMemoryThreshold: 1 })),
-      Effect.zipRight(Pay.execute({ id }))
+      Effect.andThen(DurableClock.sleep({ name: "wait", duration: 1_000, inMemoryThreshold: 1 })),
+      Effect.andThen(Pay.execute({ id }))
     )
   )
 )
@@ -54,7 +54,7 @@ interface Outage {
 /** Returns the orders that have not ended some time after the outage. */
 const stalledBy = ({ begins, canRead, millis, orders, restarts, runners }: Outage) =>
   Effect.gen(function*() {
-    const [shared, shardingAt, clock] = [soleConsensus(), makeConnections(), yield* Effect.clock]
+    const [shared, shardingAt, clock] = [soleConsensus(), makeConnections(), yield* OldEffect.clock]
     let [end, isArmed] = [undefined as number | undefined, false]
     const isOut = () => end !== undefined && clock.unsafeCurrentTimeMillis() < end
     const refusal = Effect.delay(new Unavailable({ reason: "NoLeader" }), 500)
@@ -89,8 +89,8 @@ const stalledBy = ({ begins, canRead, millis, orders, restarts, runners }: Outag
         Layer.provide(Layer.succeed(Consensus, consensus)),
         Layer.build
       ))
-    const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
-    let [first] = yield* Scope.extend(start, scope)
+    const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
+    let [first] = yield* Scope.provide(start, scope)
     yield* Effect.sleep("4 seconds")
     const ids = Array.from({ length: orders }, (_, id) => String(id))
     let open = yield* Effect.forEach(ids, (id) => Effect.delay(Order.execute({ id }, { discard: true }), 500)).pipe(
@@ -114,7 +114,7 @@ const stalledBy = ({ begins, canRead, millis, orders, restarts, runners }: Outag
   })
 
 const story = (says: string, outage: Outage) =>
-  it.scoped(
+  it.effect(
     says,
     () => quiet(going(Effect.scoped(Effect.map(stalledBy(outage), (open) => expect(open).toEqual([]))), 500))
   )

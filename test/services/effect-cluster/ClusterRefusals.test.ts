@@ -1,4 +1,4 @@
-import { Sharding } from "@effect/cluster/Sharding"
+import { Sharding } from "effect/cluster/Sharding"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { it } from "synod/testing"
@@ -10,8 +10,8 @@ it.sim(
   Effect.gen(function*() {
     const silent = { unprocessedMessages: () => Effect.never, unregisterReplyHandler: () => Effect.void }
     const storage = withRemoteCalls(silent as never, new Set())
-    const read = yield* Effect.fork(storage.unprocessedMessages([]))
-    yield* Effect.yieldNow()
+    const read = yield* Effect.forkChild(storage.unprocessedMessages([]))
+    yield* Effect.yieldNow
     yield* Effect.exit(storage.registerReplyHandler({ _tag: "IncomingRequest", envelope: {} } as never))
     yield* Fiber.join(read)
   }).pipe(Effect.provideService(Sharding, { isShutdown: Effect.succeed(true) } as never))

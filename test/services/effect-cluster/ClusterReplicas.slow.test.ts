@@ -1,11 +1,11 @@
 /** The storages of an Effect cluster over each consensus algorithm, whose leader is cut off. */
-import { MessageStorage } from "@effect/cluster/MessageStorage"
-import { RunnerAddress } from "@effect/cluster/RunnerAddress"
-import { RunnerStorage } from "@effect/cluster/RunnerStorage"
-import * as ShardId from "@effect/cluster/ShardId"
-import * as ShardingConfig from "@effect/cluster/ShardingConfig"
-import * as Snowflake from "@effect/cluster/Snowflake"
 import { describe, expect, it } from "@effect/vitest"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import { RunnerAddress } from "effect/cluster/RunnerAddress"
+import { RunnerStorage } from "effect/cluster/RunnerStorage"
+import * as ShardId from "effect/cluster/ShardId"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
+import * as Snowflake from "effect/cluster/Snowflake"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -69,7 +69,7 @@ const keeps = <E>(consensus: (node: string) => Layer.Layer<Consensus, E>, cutOff
 
 describe("ClusterStorage", () => {
   for (const [algorithm, layer] of algorithms) {
-    it.scoped(`keeps messages and locks over ${algorithm} when a node is cut off`, () =>
+    it.effect(`keeps messages and locks over ${algorithm} when a node is cut off`, () =>
       quiet(going(
         Effect.flatMap(memoryGrounds(), ({ a: ground }) =>
           keeps(
@@ -89,7 +89,7 @@ describe("ClusterStorage", () => {
   })
 })
 
-it.scoped.each([true, false])("the start warns unless preemptiveShutdown is on (%s)", (preemptiveShutdown) => {
+it.effect.each([true, false])("the start warns unless preemptiveShutdown is on (%s)", (preemptiveShutdown) => {
   const lines: Array<string> = []
   const needs = [ShardingConfig.layer({ preemptiveShutdown }), Layer.succeed(Consensus, soleConsensus())] as const
   return Layer.build(Layer.provide(ClusterStorage.layerRunners(), needs)).pipe(

@@ -1,9 +1,9 @@
 /** Replies that the storage does not take. */
-import { Persisted } from "@effect/cluster/ClusterSchema"
-import * as Entity from "@effect/cluster/Entity"
-import * as Rpc from "@effect/rpc/Rpc"
 import { describe, expect, it } from "@effect/vitest"
+import { Persisted } from "effect/cluster/ClusterSchema"
+import * as Entity from "effect/cluster/Entity"
 import * as Effect from "effect/Effect"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { Command } from "synod/services/effect-cluster/internal/messages"
@@ -39,7 +39,7 @@ const intercepted = (
 })
 
 const story = (says: string, tell: () => Effect.Effect<unknown, unknown, Scope.Scope>) =>
-  it.scoped(says, () => quiet(going(Effect.scoped(tell()), 1_000)))
+  it.effect(says, () => quiet(going(Effect.scoped(tell()), 1_000)))
 
 describe("A reply", () => {
   story(
@@ -49,7 +49,7 @@ describe("A reply", () => {
         const shared = soleConsensus()
         const first = yield* start(intercepted(shared, () => new Unavailable({ reason: "Full" })), 1, bankOf("first"))
         yield* first.run(Effect.flatMap(Bank.client, (bank) => bank("one").Ask({}, { discard: true })))
-        yield* Effect.zipRight(Effect.sleep("5 seconds"), first.leave)
+        yield* Effect.andThen(Effect.sleep("5 seconds"), first.leave)
         expect(yield* (yield* start(shared, 1, bankOf("second"))).run(ask)).toBe("second")
       })
   )
@@ -62,7 +62,7 @@ describe("A reply", () => {
         const timeOut = () => (attempts++, Effect.delay(error, "40 seconds"))
         const first = yield* start(intercepted(shared, timeOut), 1, bankOf("first"))
         yield* first.run(Effect.flatMap(Bank.client, (bank) => bank("one").Ask({}, { discard: true })))
-        yield* Effect.zipRight(Effect.sleep("5 seconds"), first.leave)
+        yield* Effect.andThen(Effect.sleep("5 seconds"), first.leave)
         expect(attempts).toBe(1)
         expect(yield* (yield* start(shared, 1, bankOf("second"))).run(ask)).toBe("second")
       }))

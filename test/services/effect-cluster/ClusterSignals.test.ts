@@ -1,7 +1,7 @@
 /** How long the storage keeps signals whose workflows never start, and primary keys. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import { decodeSync, encodeSync } from "synod/network/Codec"
 import { sole } from "synod/services/consensus/internal/replica/soleReplica"
 import { messagesMachine } from "synod/services/effect-cluster/internal/codecs"
@@ -16,11 +16,11 @@ const replicaOf = (status = {}) => {
   return {
     ...local,
     status: Effect.succeed(status),
-    propose: (command) => Effect.async((resume) => local.unsafePropose(command, resume))
+    propose: (command) => Effect.callback((resume) => local.unsafePropose(command, resume))
   } as Proposals.Messages
 }
 
-it.scoped("law: a primary key stays, and new ones are refused until there is more space or a lifetime", () =>
+it.effect("law: a primary key stays, and new ones are refused until there is more space or a lifetime", () =>
   Effect.gen(function*() {
     const sizes = { command: { limit: 1e6 }, state: { limit: 40_000 } }
     const replica = replicaOf({ sizes })
@@ -57,7 +57,7 @@ it.scoped("law: a primary key stays, and new ones are refused until there is mor
     expect([yield* order(forgetful, last), yield* order(forgetful, 0)]).toEqual(["Done", "Done"])
   }))
 
-it.scoped("law: signals stay for a week, and then give way to new ones with a warning", () =>
+it.effect("law: signals stay for a week, and then give way to new ones with a warning", () =>
   Effect.gen(function*() {
     const replica = replicaOf()
     const { maxBytes, store } = yield* Proposals.make(replica, 10_000)
@@ -75,7 +75,7 @@ it.scoped("law: signals stay for a week, and then give way to new ones with a wa
       )
     }
     const signalAt = (minute: number, id: string) =>
-      Effect.zipRight(replica.propose({ _tag: "Tick", minute }), signal(id))
+      Effect.andThen(replica.propose({ _tag: "Tick", minute }), signal(id))
     yield* signal("old")
     yield* replica.propose({ _tag: "Upgrade", reserve: 1 })
     yield* signalAt(day - 1, "second")

@@ -67,7 +67,7 @@ const runner = (folder: string, ports: Ports) =>
   )
 
 describe("ClusterStorage between processes", () => {
-  it.scopedLive("another runner answers the request that a killed runner was handling", () =>
+  it.live("another runner answers the request that a killed runner was handling", () =>
     quiet(Effect.gen(function*() {
       const data = yield* folder
       const pair = Effect.all([freePort, freePort])
@@ -83,7 +83,7 @@ describe("ClusterStorage between processes", () => {
       // a shard can move to another runner between the two messages, which then answers the second one
       const asked = Effect.gen(function*() {
         yield* Effect.repeat(next, { until: (node) => node === "c" })
-        const answer = yield* Effect.fork(client(String(place)).Where())
+        const answer = yield* Effect.forkChild(client(String(place)).Where())
         const isWorking = yield* Effect.raceFirst(Effect.as(working, true), Effect.as(Fiber.join(answer), false))
         return { answer, isWorking }
       })

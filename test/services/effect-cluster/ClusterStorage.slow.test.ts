@@ -1,19 +1,19 @@
 /** The properties of a storage that users of Effect's cluster package rely on. The three nodes share one state. */
-import type * as Message from "@effect/cluster/Message"
-import { MessageStorage } from "@effect/cluster/MessageStorage"
-import { Runner } from "@effect/cluster/Runner"
-import { RunnerAddress } from "@effect/cluster/RunnerAddress"
-import { RunnerStorage } from "@effect/cluster/RunnerStorage"
-import * as ShardId from "@effect/cluster/ShardId"
-import * as ShardingConfig from "@effect/cluster/ShardingConfig"
-import * as Snowflake from "@effect/cluster/Snowflake"
 import { describe, expect, it } from "@effect/vitest"
+import type * as Message from "effect/cluster/Message"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import { Runner } from "effect/cluster/Runner"
+import { RunnerAddress } from "effect/cluster/RunnerAddress"
+import { RunnerStorage } from "effect/cluster/RunnerStorage"
+import * as ShardId from "effect/cluster/ShardId"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
+import * as Snowflake from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import * as Messages from "synod/services/effect-cluster/internal/messages"
 import { Consensus } from "synod/services/ReplicatedStateMachine"
@@ -32,7 +32,7 @@ const story = (
   tell: (a: At, b: At) => Effect.Effect<unknown, unknown, Scope.Scope | Snowflake.Generator>,
   options?: ClusterStorage.Options
 ) =>
-  it.scoped(says, () =>
+  it.effect(says, () =>
     Effect.gen(function*() {
       const consensus = Layer.succeed(Consensus, soleConsensus())
       const node = Effect.map(
@@ -47,13 +47,14 @@ const story = (
     }).pipe(Effect.provide(Snowflake.layerGenerator)))
 
 const shard = (id: number) => ShardId.make("default", id)
-const { acquire, refresh, register, release, releaseAll, setRunnerHealth, unregister } = Effect
-  .serviceFunctions(RunnerStorage)
+const { acquire, refresh, register, release, releaseAll, setRunnerHealth, unregister } = Effect.serviceFunctions(
+  RunnerStorage
+)
 const getRunners = Effect.flatMap(RunnerStorage, (storage) => storage.getRunners)
 
 const storage = <A, E>(use: (storage: MessageStorage["Type"]) => Effect.Effect<A, E>) =>
   Effect.flatMap(MessageStorage, use)
-type Sent = Effect.Effect.Success<ReturnType<typeof question>>
+type Sent = Effect.Success<ReturnType<typeof question>>
 const save = (request: Sent) => storage((all) => all.saveRequest(request))
 const send = (envelope: Effect.Effect<Message.OutgoingEnvelope, never, Snowflake.Generator>) =>
   Effect.flatMap(envelope, (message) => storage((all) => all.saveEnvelope(message)))
@@ -80,7 +81,7 @@ describe("ClusterStorage: messages", () => {
         const [all, request] = [yield* MessageStorage, yield* question({ text: "where?" })]
         yield* save(request)
         yield* all.unregisterShardReplyHandlers(shard(1))
-        const waiting = yield* Effect.fork(Effect.timeout(all.registerReplyHandler(request), 1_000))
+        const waiting = yield* Effect.forkChild(Effect.timeout(all.registerReplyHandler(request), 1_000))
         yield* adjust(1_000)
         expect((yield* Effect.flip(Fiber.join(waiting)))._tag).toBe("EntityNotAssignedToRunner")
       }))
@@ -220,8 +221,8 @@ describe("ClusterStorage: messages", () => {
     Effect.gen(function*() {
       const request = yield* question({ text: "?" })
       yield* a(save(request))
-      const waiter = yield* Effect.fork(a(storage((all) => all.registerReplyHandler(request))))
-      yield* Effect.yieldNow()
+      const waiter = yield* Effect.forkChild(a(storage((all) => all.registerReplyHandler(request))))
+      yield* Effect.yieldNow
       yield* a(respond(answer(request, 1)))
       yield* Fiber.join(waiter)
     }))

@@ -1,10 +1,10 @@
 /** A runner may stop or give up a shard while a call is on its way to the wait for a reply. The call must still end. */
-import { EntityAddress } from "@effect/cluster/EntityAddress"
-import { EntityId } from "@effect/cluster/EntityId"
-import { EntityType } from "@effect/cluster/EntityType"
-import * as MessageStorage from "@effect/cluster/MessageStorage"
-import * as ShardId from "@effect/cluster/ShardId"
-import { Sharding } from "@effect/cluster/Sharding"
+import { EntityAddress } from "effect/cluster/EntityAddress"
+import { EntityId } from "effect/cluster/EntityId"
+import { EntityType } from "effect/cluster/EntityType"
+import * as MessageStorage from "effect/cluster/MessageStorage"
+import * as ShardId from "effect/cluster/ShardId"
+import { Sharding } from "effect/cluster/Sharding"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import type { RemoteCalls } from "synod/services/effect-cluster/internal/departure"
@@ -14,17 +14,20 @@ import { it } from "synod/testing"
 const options = { seeds: 3, preemption: 1, reduceFor: 0 }
 
 const rounds = <E>(round: Effect.Effect<unknown, E>) =>
-  Effect.repeatN(Effect.delay(Effect.timeout(round, "1 second"), 1), 20)
-const someTurns = Effect.flatMap(Random.nextIntBetween(0, 4), (turns) => Effect.repeatN(Effect.yieldNow(), turns))
+  Effect.repeat(Effect.delay(Effect.timeout(round, "1 second"), 1), { times: 20 })
+const someTurns = Effect.flatMap(
+  Random.nextIntBetween(0, 4, { halfOpen: true }),
+  (turns) => Effect.repeat(Effect.yieldNow, { times: turns })
+)
 const together = (...all: Array<Effect.Effect<unknown, unknown>>) =>
-  Effect.forEach(all, (one) => Effect.zipRight(someTurns, Effect.ignore(one)), { concurrency: "unbounded" })
+  Effect.forEach(all, (one) => Effect.andThen(someTurns, Effect.ignore(one)), { concurrency: "unbounded" })
 
 const shardId = ShardId.make("default", 1)
 const address = new EntityAddress({ shardId, entityType: EntityType.make("type"), entityId: EntityId.make("id") })
 const request = { _tag: "IncomingRequest", envelope: { requestId: 1n, address } } as never
 const slowToRegister = Effect.map(MessageStorage.make(MessageStorage.noop), (storage): typeof storage => ({
   ...storage,
-  registerReplyHandler: (message) => Effect.zipRight(someTurns, storage.registerReplyHandler(message))
+  registerReplyHandler: (message) => Effect.andThen(someTurns, storage.registerReplyHandler(message))
 }))
 const callAt = (storage: MessageStorage.MessageStorage["Type"], isShutdown: () => boolean) =>
   Effect.provideService(
@@ -39,7 +42,7 @@ it.sim(
   rounds(Effect.gen(function*() {
     const calls: RemoteCalls = new Set()
     let isShutdown = false
-    const stop = Effect.zipRight(Effect.sync(() => isShutdown = true), redirect(calls))
+    const stop = Effect.andThen(Effect.sync(() => isShutdown = true), redirect(calls))
     yield* together(
       callAt(withRemoteCalls(yield* slowToRegister, calls), () => isShutdown),
       Effect.uninterruptible(stop)

@@ -1,27 +1,28 @@
 /** Workflows and entities on a `ClusterStorage` that is far too small for them. */
-import * as ClusterCron from "@effect/cluster/ClusterCron"
-import { Persisted, Uninterruptible } from "@effect/cluster/ClusterSchema"
-import * as Entity from "@effect/cluster/Entity"
-import { EntityAddress } from "@effect/cluster/EntityAddress"
-import { MessageStorage } from "@effect/cluster/MessageStorage"
-import * as ShardId from "@effect/cluster/ShardId"
-import type { Sharding } from "@effect/cluster/Sharding"
-import * as Rpc from "@effect/rpc/Rpc"
 import { describe, expect, it } from "@effect/vitest"
-import * as Activity from "@effect/workflow/Activity"
-import * as DurableClock from "@effect/workflow/DurableClock"
-import * as DurableDeferred from "@effect/workflow/DurableDeferred"
-import * as Workflow from "@effect/workflow/Workflow"
-import type { WorkflowEngine, WorkflowInstance } from "@effect/workflow/WorkflowEngine"
 import * as Cause from "effect/Cause"
+import * as ClusterCron from "effect/cluster/ClusterCron"
+import { Persisted, Uninterruptible } from "effect/cluster/ClusterSchema"
+import * as Entity from "effect/cluster/Entity"
+import { EntityAddress } from "effect/cluster/EntityAddress"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import * as ShardId from "effect/cluster/ShardId"
+import type { Sharding } from "effect/cluster/Sharding"
 import * as Cron from "effect/Cron"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import * as Activity from "effect/workflow/Activity"
+import * as DurableClock from "effect/workflow/DurableClock"
+import * as DurableDeferred from "effect/workflow/DurableDeferred"
+import * as Workflow from "effect/workflow/Workflow"
+import type { WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { encodeSync } from "synod/network/Codec"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
@@ -77,7 +78,7 @@ const story = (
     ConsensusService?
   ]
 ) =>
-  it.scoped(says, () =>
+  it.effect(says, () =>
     quiet(going(
       Effect.scoped(Effect.gen(function*() {
         const [application, tell, consensus] = setUp()
@@ -89,7 +90,7 @@ const story = (
     )))
 
 const workflow = (name: string) =>
-  Workflow.make({ name, payload: { id: Schema.String }, success: Schema.String, idempotencyKey: ({ id }) => id })
+  Workflow.make(name, { payload: { id: Schema.String }, success: Schema.String, idempotencyKey: ({ id }) => id })
 const [Order, Pay, Shipped] = [workflow("Order"), workflow("Pay"), DurableDeferred.make("Shipped")]
 const ship = (id: string) =>
   Effect.flatMap(
@@ -101,7 +102,7 @@ const Notes = Entity.make("Notes", [Rpc.make("Add", { payload: { text: Schema.St
 const NotesLive = Notes.toLayer({ Add: () => Effect.void })
 const note = Effect.flatMap(Notes.client, (notes) => notes("one").Add({ text: "x".repeat(4_000) }))
 /** Other requests replace all that can be evicted, also in a small reserve. */
-const churn = Effect.repeatN(note, 6)
+const churn = Effect.repeat(note, { times: 6 })
 const smallReserve = () => limitedConsensus({ stateBytes: 24_000 })
 
 /** Starts orders until one is refused, and returns those that were accepted. */
@@ -119,10 +120,10 @@ describe("ClusterStorage", () => {
   story("keeps the result of a child workflow while any of its parents is suspended", () => {
     let charges = 0
     const charge = Activity.make({ name: "charge", success: Schema.String, execute: Effect.sync(() => `${++charges}`) })
-    const order = Order.toLayer(() => Effect.zipLeft(Pay.execute({ id: "both" }), DurableDeferred.await(Shipped)))
+    const order = Order.toLayer(() => Effect.tap(Pay.execute({ id: "both" }), DurableDeferred.await(Shipped)))
     const tell = Effect.gen(function*() {
       for (const id of ["1", "2"]) {
-        yield* Effect.zipRight(Order.execute({ id }, { discard: true }), Effect.sleep("10 seconds"))
+        yield* Effect.andThen(Order.execute({ id }, { discard: true }), Effect.sleep("10 seconds"))
       }
       for (const id of ["1", "2"]) {
         yield* ship(id)
@@ -136,19 +137,18 @@ describe("ClusterStorage", () => {
   story("keeps the result of a workflow between two polls of its caller, whatever passes through", () => {
     let charges = 0
     const charge = Activity.make({ name: "charge", success: Schema.String, execute: Effect.sync(() => `${++charges}`) })
-    const Patient = Workflow.make({
-      name: "Order",
+    const Patient = Workflow.make("Order", {
       payload: { id: Schema.String },
       success: Schema.String,
       idempotencyKey: ({ id }) => id,
       suspendedRetrySchedule: Schedule.spaced("59 seconds")
     })
     const tell = Effect.gen(function*() {
-      const caller = yield* Effect.fork(Patient.execute({ id: "1" }))
+      const caller = yield* Effect.forkChild(Patient.execute({ id: "1" }))
       yield* Effect.all([Effect.sleep("10 seconds"), ship("1"), Effect.sleep("6 seconds"), churn])
       expect(yield* Fiber.join(caller)).toBe("1")
     })
-    return [Order.toLayer(() => Effect.zipLeft(charge, DurableDeferred.await(Shipped))), tell, smallReserve()]
+    return [Order.toLayer(() => Effect.tap(charge, DurableDeferred.await(Shipped))), tell, smallReserve()]
   })
 
   for (const [count, size] of [[3, 9_000] as const, ...inSoak([7, 2_500] as const, [7, 1_200] as const)]) {
@@ -157,16 +157,18 @@ describe("ClusterStorage", () => {
       const execute = Effect.sync(() => (runs++, "x".repeat(size)))
       const step = (name: string) => Activity.make({ name, success: Schema.String, execute })
       const last = Activity.make({ name: "last", success: Schema.String, execute: Effect.succeed("done") })
-      const accepted = Effect.unsafeMakeLatch()
+      const accepted = Latch.makeUnsafe()
       const order = Effect.all([accepted.await, step("pack"), DurableDeferred.await(Shipped)])
       const ids = Array.from({ length: count }, (_, id) => String(id))
       const tell = Effect.gen(function*() {
         yield* Effect.forEach(ids, (id) => Order.execute({ id }, { discard: true }))
-        const results = yield* Effect.fork(Effect.forEach(ids, (id) => Order.execute({ id }), { concurrency: count }))
+        const results = yield* Effect.forkChild(
+          Effect.forEach(ids, (id) => Order.execute({ id }), { concurrency: count })
+        )
         yield* Effect.all([accepted.open, Effect.sleep("10 seconds"), Effect.forEach(ids, ship)])
         expect([yield* Fiber.join(results), runs]).toEqual([ids.map(() => "done"), count])
       })
-      return [Order.toLayer(() => Effect.zipRight(order, last)), tell, smallReserve()]
+      return [Order.toLayer(() => Effect.andThen(order, last)), tell, smallReserve()]
     })
   }
 
@@ -222,14 +224,14 @@ describe("ClusterStorage", () => {
       for (const id of others) expect(yield* Order.execute({ id })).toHaveLength(2_000)
       yield* note
     })
-    return [Order.toLayer(() => Effect.zipRight(DurableDeferred.await(Shipped), pack)), tell]
+    return [Order.toLayer(() => Effect.andThen(DurableDeferred.await(Shipped), pack)), tell]
   })
 
   story("does not fill up with the timeouts of workflows that have ended", () => {
     const timeout = DurableClock.sleep({ name: "timeout", duration: "30 days" })
     const effects = [timeout, Effect.delay(DurableDeferred.await(Shipped), 500)] as const
     const race = DurableDeferred.raceAll({ name: "race", success: Schema.Void, error: Schema.Never, effects })
-    const once = (id: string) => Effect.zipRight(ship(id), Order.execute({ id }))
+    const once = (id: string) => Effect.andThen(ship(id), Order.execute({ id }))
     const ids = Array.from({ length: 20 }, (_, id) => String(id))
     return [Order.toLayer(() => Effect.as(race, "done")), Effect.forEach(ids, once)]
   })
@@ -275,21 +277,21 @@ describe("ClusterStorage", () => {
       let isAvailable = true
       const outage = Effect.suspend(() => {
         isAvailable = false
-        return Effect.forkDaemon(Effect.delay(Effect.sync(() => isAvailable = true), "45 seconds"))
+        return Effect.forkDetach(Effect.delay(Effect.sync(() => isAvailable = true), "45 seconds"))
       })
       return [
-        Order.toLayer(() => Effect.as(Effect.zipRight(outage, step), "done")),
-        Effect.map(Effect.zipRight(ship("1"), Order.execute({ id: "1" })), (result) => expect(result).toBe("done")),
+        Order.toLayer(() => Effect.as(Effect.andThen(outage, step), "done")),
+        Effect.map(Effect.andThen(ship("1"), Order.execute({ id: "1" })), (result) => expect(result).toBe("done")),
         limitedConsensus({ isAvailable: () => isAvailable })
       ]
     })
   }
 
   story("keeps the first run of a cron job, which each start of the job repeats", () => {
-    const cron = Cron.unsafeParse("*/20 * * * * *")
+    const cron = Cron.parseUnsafe("*/20 * * * * *")
     const address = { shardId: ShardId.make("default", 1), entityType: "ClusterCron/Report", entityId: "initial" }
     const tell = Effect.gen(function*() {
-      yield* Effect.zipRight(Effect.sleep("30 seconds"), churn)
+      yield* Effect.andThen(Effect.sleep("30 seconds"), churn)
       const first = { address: Schema.decodeSync(EntityAddress)(address), tag: "run", id: "" }
       expect((yield* (yield* MessageStorage).requestIdForPrimaryKey(first))._tag).toBe("Some")
     })
@@ -301,7 +303,7 @@ describe("ClusterStorage", () => {
   })
 
   for (const seed of [3, ...inSoak(4)]) {
-    it.scoped(`law: gives the same results and effects with any maxBytes (seed ${seed})`, () =>
+    it.effect(`law: gives the same results and effects with any maxBytes (seed ${seed})`, () =>
       quiet(going(
         Effect.gen(function*() {
           const plan = generate(seed, [0, 100, 3_000, 20_000])

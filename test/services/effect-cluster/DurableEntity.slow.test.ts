@@ -1,9 +1,9 @@
 /** Entities whose state is a durable actor count each request once. */
-import { Persisted } from "@effect/cluster/ClusterSchema"
-import * as Entity from "@effect/cluster/Entity"
-import * as Rpc from "@effect/rpc/Rpc"
 import { describe, expect, it } from "@effect/vitest"
-import { Cause, Effect, Fiber, Layer, Schema } from "effect"
+import { Cause, Effect, Latch, Layer, Schema } from "effect"
+import { Persisted } from "effect/cluster/ClusterSchema"
+import * as Entity from "effect/cluster/Entity"
+import * as Rpc from "effect/rpc/Rpc"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, NodeId } from "synod"
 import * as ActorEntity from "synod/durable/ActorEntity"
 import { makeMemory } from "synod/durable/actors/internal/stores/memory"
@@ -34,7 +34,7 @@ const cluster = Effect.gen(function*() {
   const shared = yield* makeMemory({ node: NodeId.make("store"), network: yield* Network.Network, partitions: 2 })
   return (port: number) =>
     Effect.gen(function*() {
-      const [running, reached] = [yield* Effect.makeLatch(true), yield* Effect.makeLatch()]
+      const [running, reached] = [yield* Latch.make(true), yield* Latch.make()]
       let moment: "before" | "after" | undefined
       const stopAt = (now: typeof moment, isStep: boolean) =>
         Effect.suspend(() => {
@@ -48,7 +48,7 @@ const cluster = Effect.gen(function*() {
         coordinate: (writes, claims) => running.whenOpen(shared.coordinate(writes, claims)),
         commit: (batches) => {
           const isStep = batches.some(({ writes }) => writes.some(({ table }) => table === "actors"))
-          return Effect.zipRight(stopAt("before", isStep), Effect.tap(shared.commit(batches), stopAt("after", isStep)))
+          return Effect.andThen(stopAt("before", isStep), Effect.tap(shared.commit(batches), stopAt("after", isStep)))
         }
       }
       const application = ActorEntity.layerDurable(Account, account).pipe(
@@ -100,14 +100,14 @@ describe("ActorEntity.layerDurable", () => {
         expect(yield* former.ann.Deposit({ amount: 1 })).toBe(1)
         yield* former.pause(moment)
         const waiting = yield* Effect.forkScoped(former.ann.Deposit({ amount: 10 }))
-        yield* Effect.zipRight(former.paused, former.disconnect)
+        yield* Effect.andThen(former.paused, former.disconnect)
         const next = yield* runner(2)
         // the storage delivers the persisted request again, before this one or after it
         expect([101, 111]).toContain(yield* next.ann.Deposit({ amount: 100 }))
         yield* former.resume
         yield* Effect.sleep("5 seconds")
         expect(yield* next.ann.Deposit({ amount: 1_000 })).toBe(1_111)
-        yield* Fiber.interruptFork(waiting)
+        yield* Effect.sync(() => waiting.interruptUnsafe())
       }))
   )
 
@@ -115,7 +115,7 @@ describe("ActorEntity.layerDurable", () => {
     run(Effect.gen(function*() {
       const { ann, pause, paused, resume } = yield* (yield* cluster)(1)
       yield* pause("after")
-      yield* Effect.fork(Effect.zipRight(paused, Effect.delay(resume, "8 seconds")))
+      yield* Effect.forkChild(Effect.andThen(paused, Effect.delay(resume, "8 seconds")))
       expect(yield* ann.Deposit({ amount: 5 })).toBe(5)
       expect(yield* ann.Deposit({ amount: 1 })).toBe(6)
     })))

@@ -1,12 +1,11 @@
 /** Runners of an Effect cluster that can leave and crash. They communicate only through the storages. */
-import type { MessageStorage } from "@effect/cluster/MessageStorage"
-import { RunnerAddress } from "@effect/cluster/RunnerAddress"
-import * as RunnerHealth from "@effect/cluster/RunnerHealth"
-import * as Runners from "@effect/cluster/Runners"
-import * as Sharding from "@effect/cluster/Sharding"
-import * as ShardingConfig from "@effect/cluster/ShardingConfig"
+import type { MessageStorage } from "effect/cluster/MessageStorage"
+import { RunnerAddress } from "effect/cluster/RunnerAddress"
+import * as RunnerHealth from "effect/cluster/RunnerHealth"
+import * as Runners from "effect/cluster/Runners"
+import * as Sharding from "effect/cluster/Sharding"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
@@ -45,7 +44,7 @@ export const start = <A, E>(
 ) =>
   Effect.gen(function*() {
     const { consensus, die } = mortal(shared)
-    const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+    const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
     const context = yield* Layer.build(
       application.pipe(
         Layer.provideMerge(Sharding.layer),
@@ -61,12 +60,12 @@ export const start = <A, E>(
         })),
         Layer.provide(Layer.succeed(Consensus, consensus))
       )
-    ).pipe(Scope.extend(scope))
+    ).pipe(Scope.provide(scope))
     const leave = Scope.close(scope, Exit.void)
     return {
       run: <B, F>(effect: Effect.Effect<B, F, A | Services>) => Effect.provide(effect, context),
       leave,
       disconnect: die,
-      crash: Effect.zipRight(die, Effect.forkDaemon(leave))
+      crash: Effect.andThen(die, Effect.forkDetach(leave))
     }
   })

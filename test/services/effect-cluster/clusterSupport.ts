@@ -1,26 +1,26 @@
 /** Messages of an Effect cluster, as its senders and its runners make them. */
-import { symbol as deliverAt } from "@effect/cluster/DeliverAt"
-import { make as makeAddress } from "@effect/cluster/EntityAddress"
-import * as EntityId from "@effect/cluster/EntityId"
-import * as EntityType from "@effect/cluster/EntityType"
-import * as Envelope from "@effect/cluster/Envelope"
-import * as Message from "@effect/cluster/Message"
-import * as Reply from "@effect/cluster/Reply"
-import * as ShardId from "@effect/cluster/ShardId"
-import * as Snowflake from "@effect/cluster/Snowflake"
-import * as Headers from "@effect/platform/Headers"
-import * as Rpc from "@effect/rpc/Rpc"
-import * as RpcSchema from "@effect/rpc/RpcSchema"
+import { symbol as deliverAt } from "effect/cluster/DeliverAt"
+import { make as makeAddress } from "effect/cluster/EntityAddress"
+import * as EntityId from "effect/cluster/EntityId"
+import * as EntityType from "effect/cluster/EntityType"
+import * as Envelope from "effect/cluster/Envelope"
+import * as Message from "effect/cluster/Message"
+import * as Reply from "effect/cluster/Reply"
+import * as ShardId from "effect/cluster/ShardId"
+import * as Snowflake from "effect/cluster/Snowflake"
 import * as Context from "effect/Context"
 import * as DateTime from "effect/DateTime"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Headers from "effect/http/Headers"
 import * as Option from "effect/Option"
 import * as PrimaryKey from "effect/PrimaryKey"
+import * as Rpc from "effect/rpc/Rpc"
+import * as RpcSchema from "effect/rpc/RpcSchema"
 import * as Schema from "effect/Schema"
 
 /** An order has its number as its key, can have a delivery time, and is answered with its price. */
-class Payload extends Schema.Class<Payload>("Order")({ number: Schema.Int, at: Schema.DateTimeUtcFromNumber }) {
+class Payload extends Schema.Class<Payload>("Order")({ number: Schema.Int, at: Schema.DateTimeUtcFromMillis }) {
   [PrimaryKey.symbol]() {
     return String(this.number)
   }
@@ -65,7 +65,7 @@ const sender = (rpc: AnyRpc) => (payload: unknown, to: { readonly entity?: strin
 
 const sendOrder = sender(Order as unknown as AnyRpc)
 export const order = (number: number, at = 0, to?: Parameters<typeof sendOrder>[1]) =>
-  sendOrder(new Payload({ number, at: DateTime.unsafeMake(at) }), to)
+  sendOrder(new Payload({ number, at: DateTime.makeUnsafe(at) }), to)
 export const question = sender(Question as unknown as AnyRpc)
 export const count = (to: number) => sender(Count as unknown as AnyRpc)(Count.payloadSchema.make({ to }))
 

@@ -1,26 +1,25 @@
 /** Generated workflows and entity requests. Their results and effects must not depend on the storage. */
-import { Persisted } from "@effect/cluster/ClusterSchema"
-import * as ClusterWorkflowEngine from "@effect/cluster/ClusterWorkflowEngine"
-import * as Entity from "@effect/cluster/Entity"
-import type { MessageStorage } from "@effect/cluster/MessageStorage"
-import { RunnerAddress } from "@effect/cluster/RunnerAddress"
-import * as RunnerHealth from "@effect/cluster/RunnerHealth"
-import * as Runners from "@effect/cluster/Runners"
-import * as Sharding from "@effect/cluster/Sharding"
-import * as ShardingConfig from "@effect/cluster/ShardingConfig"
-import * as Rpc from "@effect/rpc/Rpc"
-import * as Activity from "@effect/workflow/Activity"
-import * as DurableClock from "@effect/workflow/DurableClock"
-import * as DurableDeferred from "@effect/workflow/DurableDeferred"
-import * as Workflow from "@effect/workflow/Workflow"
 import * as Cause from "effect/Cause"
+import { Persisted } from "effect/cluster/ClusterSchema"
+import * as ClusterWorkflowEngine from "effect/cluster/ClusterWorkflowEngine"
+import * as Entity from "effect/cluster/Entity"
+import type { MessageStorage } from "effect/cluster/MessageStorage"
+import { RunnerAddress } from "effect/cluster/RunnerAddress"
+import * as RunnerHealth from "effect/cluster/RunnerHealth"
+import * as Runners from "effect/cluster/Runners"
+import * as Sharding from "effect/cluster/Sharding"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import * as Activity from "effect/workflow/Activity"
+import * as DurableClock from "effect/workflow/DurableClock"
+import * as DurableDeferred from "effect/workflow/DurableDeferred"
+import * as Workflow from "effect/workflow/Workflow"
 import { createHash } from "node:crypto"
 import * as Actor from "synod/actor/Actor"
 import * as ActorSystem from "synod/actor/ActorSystem"
@@ -28,6 +27,8 @@ import * as Choice from "synod/core/Choice"
 import * as ActorEntity from "synod/durable/ActorEntity"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import { Consensus } from "synod/services/ReplicatedStateMachine"
+import * as OldEffect from "../../old/Effect.js"
+import * as OldExit from "../../old/Exit.js"
 import { soleConsensus } from "../soleConsensus.js"
 
 /** A step of a workflow. `size` is the length of its result. */
@@ -82,8 +83,7 @@ const Diary = Entity.make("Diary", [Rpc.make("Note", { payload: { name: Schema.S
   .annotateRpcs(Persisted, true)
 class Note extends Actor.Message("Note", { name: Schema.String }) {}
 
-const Job = Workflow.make({
-  name: "Job",
+const Job = Workflow.make("Job", {
   payload: { id: Schema.String },
   success: Schema.String,
   idempotencyKey: ({ id }) => id
@@ -156,7 +156,7 @@ export const nodeOf = <E>(
     Layer.provideMerge(storage),
     Layer.provide(Layer.provide(ClusterStorage.layerRunners(), Layer.succeed(Consensus, soleConsensus()))),
     Layer.provide(ShardingConfig.layer({
-      runnerAddress: Option.map(Option.fromNullable(port), (port) => RunnerAddress.make({ host: "localhost", port })),
+      runnerAddress: Option.map(Option.fromNullishOr(port), (port) => RunnerAddress.make({ host: "localhost", port })),
       shardsPerGroup: 2,
       entityMessagePollInterval: pollMillis,
       entityReplyPollInterval: pollMillis,
@@ -166,7 +166,7 @@ export const nodeOf = <E>(
 
 /** A full storage may refuse new work, and its sender then tries again. */
 const admitted = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
-  Effect.unsandbox(Effect.retry(Effect.sandbox(effect), {
+  OldEffect.unsandbox(Effect.retry(Effect.sandbox(effect), {
     schedule: Schedule.spaced(100),
     while: (cause) => /and the limit is \d+ \(maxBytes/.test(Cause.pretty(cause, { renderErrorCause: true }))
   }))
@@ -206,13 +206,13 @@ export const execute = <E>(
       )
     const all = { concurrency: "unbounded" } as const
     const outcome = <E, R>(effect: Effect.Effect<string, E, R>) =>
-      Effect.map(Effect.exit(admitted(effect)), Exit.getOrElse((cause) => `failed: ${Cause.pretty(cause)}`))
+      Effect.map(Effect.exit(admitted(effect)), OldExit.getOrElse((cause) => `failed: ${Cause.pretty(cause)}`))
     const called = (call: Call, index: number) =>
       Effect.provide(
         outcome(send(call, `call ${index}`)),
         call.kind === "Count" && streamsAt === "runner" ? runner : client
       )
-    const { calls, workflows } = yield* Effect.zipRight(
+    const { calls, workflows } = yield* Effect.andThen(
       Effect.all(signals("early signal")),
       Effect.all({
         workflows: Effect.forEach(plan.roots, (id) => outcome(Job.execute({ id })), all),

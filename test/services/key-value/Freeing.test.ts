@@ -26,7 +26,7 @@ const fill = <E extends { readonly _tag: string }>(add: (i: number) => Effect.Ef
   })
 
 describe("a full state", () => {
-  it.scoped("law: a store counts the keys that leases and transactions delete", () =>
+  it.effect("law: a store counts the keys that leases and transactions delete", () =>
     quiet(going(
       Effect.gen(function*() {
         const store = Context.get(yield* Layer.build(Layer.provide(KeyValue.layer, consensus)), KeyValue.KeyValue)
@@ -51,7 +51,7 @@ describe("a full state", () => {
       50
     )))
 
-  it.scoped("a machine whose growth misses a removal is measured", () =>
+  it.effect("a machine whose growth misses a removal is measured", () =>
     quiet(going(Effect.gen(function*() {
       const replica = yield* Context.get(yield* Layer.build(consensus), Consensus).replicate(machine("queue", {
         command: Schema.String,

@@ -1,5 +1,4 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -18,7 +17,7 @@ const reasonOf = <A>(exit: Exit.Exit<A, { readonly _tag: string; readonly reason
   })
 
 describe("KeyValue over Raft", () => {
-  it.scoped("gives the same answers at every node", () =>
+  it.effect("gives the same answers at every node", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* memoryCluster()
       yield* stores.a.put("x", "1")
@@ -31,7 +30,7 @@ describe("KeyValue over Raft", () => {
       expect(yield* stores.a.get("x")).toEqual(Option.none())
     })))
 
-  it.scoped("law: simultaneous commands share few log entries, and each gets its own answer", () =>
+  it.effect("law: simultaneous commands share few log entries, and each gets its own answer", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* memoryCluster()
       yield* stores.a.put("warm", "up")
@@ -47,7 +46,7 @@ describe("KeyValue over Raft", () => {
       expect(after.entries - before.entries).toBeLessThan(20)
     })))
 
-  it.scoped("after a crash of the leader's actor, supervision restarts it from storage without a loss", () =>
+  it.effect("after a crash of the leader's actor, supervision restarts it from storage without a loss", () =>
     going(Effect.gen(function*() {
       const cluster = yield* memoryCluster()
       yield* cluster.stores.a.put("x", "1")
@@ -62,7 +61,7 @@ describe("KeyValue over Raft", () => {
       for (const name of names) expect(yield* cluster.stores[name].get("y")).toEqual(Option.some("2"))
     })))
 
-  it.scoped("law: commands that are under way when the leader crashes are executed exactly once", () =>
+  it.effect("law: commands that are under way when the leader crashes are executed exactly once", () =>
     going(Effect.gen(function*() {
       const cluster = yield* memoryCluster()
       yield* cluster.stores.a.put("x", "0")
@@ -88,7 +87,7 @@ describe("KeyValue over Raft", () => {
       for (const name of names) expect(yield* cluster.stores[name].get("x")).toEqual(Option.some("180"))
     })))
 
-  it.scoped("a leader that stops is replaced, and returns with its data", () =>
+  it.effect("a leader that stops is replaced, and returns with its data", () =>
     going(Effect.gen(function*() {
       const cluster = yield* memoryCluster()
       yield* cluster.stores.a.put("x", "1")
@@ -101,7 +100,7 @@ describe("KeyValue over Raft", () => {
       expect(yield* cluster.stores[leader].get("x")).toEqual(Option.some("2"))
     })))
 
-  it.scoped("law: a command that was never sent fails with Unavailable, and one that may be in a log with OutcomeUnknown", () =>
+  it.effect("law: a command that was never sent fails with Unavailable, and one that may be in a log with OutcomeUnknown", () =>
     going(Effect.gen(function*() {
       const cluster = yield* memoryCluster({ timeout: "2 seconds" })
       yield* cluster.stores.a.put("x", "1")
@@ -121,7 +120,7 @@ describe("KeyValue over Raft", () => {
       expect(yield* cluster.stores[leader].get("y")).toEqual(Option.none())
     })))
 
-  it.scoped("law: a command that failed with Unavailable is not executed with its batch", () =>
+  it.effect("law: a command that failed with Unavailable is not executed with its batch", () =>
     going(Effect.gen(function*() {
       const cluster = yield* memoryCluster()
       yield* cluster.stores.a.put("x", "1")
@@ -129,8 +128,8 @@ describe("KeyValue over Raft", () => {
       yield* alone(cluster, leader)
       yield* Effect.sleep(2_000) // it stepped down
       const store = cluster.stores[leader]
-      const impatient = yield* Effect.fork(Effect.exit(store.put("never", "!", { timeout: 500 })))
-      const patient = yield* Effect.fork(store.put("in the end", "!", { timeout: 60_000 }))
+      const impatient = yield* Effect.forkChild(Effect.exit(store.put("never", "!", { timeout: 500 })))
+      const patient = yield* Effect.forkChild(store.put("in the end", "!", { timeout: 60_000 }))
       expect(reasonOf(yield* Fiber.join(impatient))).toBe("Unavailable NoLeader")
       yield* cluster.heal
       yield* Fiber.join(patient)
@@ -138,7 +137,7 @@ describe("KeyValue over Raft", () => {
       expect(yield* store.get("in the end")).toEqual(Option.some("!"))
     })))
 
-  it.scoped("a node that is cut off still serves stale reads, and a sequential read sees the node's own writes", () =>
+  it.effect("a node that is cut off still serves stale reads, and a sequential read sees the node's own writes", () =>
     going(Effect.gen(function*() {
       const cluster = yield* memoryCluster({ timeout: "1 second" })
       const follower = yield* cluster.follower
@@ -156,20 +155,20 @@ describe("KeyValue over Raft", () => {
       expect(yield* store.get("x", { level: "sequential" })).toEqual(Option.some("2"))
     })))
 
-  it.scoped("law: a watcher sees every command once, in order, across a crash of its node", () =>
+  it.effect("law: a watcher sees every command once, in order, across a crash of its node", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* memoryCluster({ snapshotEvery: 64 })
-      const seen = yield* Effect.fork(Stream.runCollect(Stream.take(stores.b.replica.watch({ from: 1 }), 100)))
+      const seen = yield* Effect.forkChild(Stream.runCollect(Stream.take(stores.b.replica.watch({ from: 1 }), 100)))
       for (let i = 0; i < 100; i++) {
         yield* stores.a.put(`k${i}`, String(i))
         if (i % 30 === 20) yield* stores.b.replica.crash(new Error("the watched node"))
       }
-      const applied = Chunk.toReadonlyArray(yield* Fiber.join(seen))
+      const applied = yield* Fiber.join(seen)
       expect(applied.map(({ revision }) => revision)).toEqual(Array.from({ length: 100 }, (_, i) => i + 1))
       expect(applied.map(({ command }) => command.key)).toEqual(Array.from({ length: 100 }, (_, i) => `k${i}`))
     })))
 
-  it.scoped("a watcher of compacted changes fails with that reason", () =>
+  it.effect("a watcher of compacted changes fails with that reason", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* memoryCluster({ watchCapacity: 10 })
       for (let i = 0; i < 50; i++) yield* stores.a.put("k", String(i))
@@ -180,12 +179,12 @@ describe("KeyValue over Raft", () => {
       expect(Option.getOrThrow(first).revision).toBe(exit.floor + 1)
     })))
 
-  it.scoped("status changes arrive in order, beginning with the present status", () =>
+  it.effect("status changes arrive in order, beginning with the present status", () =>
     going(Effect.gen(function*() {
       const cluster = yield* memoryCluster()
       yield* cluster.stores.a.put("x", "1")
       const leader = yield* cluster.leader
-      const roles = yield* Effect.fork(
+      const roles = yield* Effect.forkChild(
         cluster.stores[leader].replica.statusChanges.pipe(
           Stream.map((status) => status.role),
           Stream.takeUntil((role) => role === "follower"),
@@ -194,6 +193,6 @@ describe("KeyValue over Raft", () => {
       )
       yield* Effect.sleep(10)
       yield* cluster.stores[leader].replica.crash(new Error("a bug"))
-      expect(Chunk.toReadonlyArray(yield* Fiber.join(roles))).toEqual(["leader", "restarting", "follower"])
+      expect(yield* Fiber.join(roles)).toEqual(["leader", "restarting", "follower"])
     })))
 })

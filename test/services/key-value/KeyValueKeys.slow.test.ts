@@ -1,10 +1,9 @@
 /** Lists, watches and leases of the key-value store. */
 import { describe, expect, it } from "@effect/vitest"
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import { EntryStore } from "synod/protocols/key-value/Entries"
 import * as Semantics from "synod/protocols/key-value/KeyValue"
 import type { LeaseRequest } from "synod/protocols/key-value/Leases"
@@ -20,7 +19,7 @@ const keysOf = ({ entries }: { readonly entries: ReadonlyArray<{ readonly key: s
   entries.map(({ key }) => key)
 
 describe("the keys of a KeyValue store", () => {
-  it.scoped("law: a reader can keep the state, and later commands do not change it", () =>
+  it.effect("law: a reader can keep the state, and later commands do not change it", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* memoryCluster()
       const success = Array.from({ length: 50 }, (_, i) => ({ _tag: "Put", key: `k${i}`, value: "old" }) as const)
@@ -34,7 +33,7 @@ describe("the keys of a KeyValue store", () => {
       }
     })))
 
-  it.scoped("law: all pages of a listing show one revision, whatever is written meanwhile", () =>
+  it.effect("law: all pages of a listing show one revision, whatever is written meanwhile", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* memoryCluster()
       for (const key of ["b", "a/2", "a/1", "a/3", "a", "c"]) yield* stores.b.put(key, `${key}!`)
@@ -51,7 +50,7 @@ describe("the keys of a KeyValue store", () => {
       expect(gone).toMatchObject({ _tag: "Compacted", wanted: 6, floor: 7 })
     })))
 
-  it.scoped("law: a listing without a limit has all keys, at one revision", () =>
+  it.effect("law: a listing without a limit has all keys, at one revision", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* memoryCluster()
       const keys = Array.from({ length: 2_500 }, (_, i) => `k${10_000 + i}`)
@@ -60,14 +59,14 @@ describe("the keys of a KeyValue store", () => {
       expect({ ...all, entries: keysOf(all) }).toEqual({ revision, count: 2_500, more: false, entries: keys })
     })))
 
-  it.scoped("a watch fails when its store stops", () =>
+  it.effect("a watch fails when its store stops", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* Effect.scoped(memoryCluster())
       const error = yield* Effect.flip(Stream.runDrain(stores.a.watch()))
       expect(error).toMatchObject({ _tag: "Unavailable", reason: "Stopped" })
     })))
 
-  it.scoped("a page ends early if its values are long", () =>
+  it.effect("a page ends early if its values are long", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* memoryCluster()
       for (const key of ["a", "b", "c"]) yield* stores.a.put(key, "v".repeat(700_000))
@@ -77,22 +76,22 @@ describe("the keys of a KeyValue store", () => {
       expect([keysOf(rest), rest.more]).toEqual([["c"], false])
     })))
 
-  it.scoped("a watch from the revision after a listing sees every later change of its keys, and no other", () =>
+  it.effect("a watch from the revision after a listing sees every later change of its keys, and no other", () =>
     going(Effect.gen(function*() {
       const { stores } = yield* memoryCluster({ watchCapacity: 10 })
       yield* stores.a.put("a/1", "old")
       const { revision } = yield* stores.b.list("a/")
-      const watching = yield* Effect.fork(
+      const watching = yield* Effect.forkChild(
         Stream.runCollect(Stream.take(stores.b.watch({ prefix: "a/", from: revision + 1 }), 3))
       )
-      const one = yield* Effect.fork(Stream.runHead(stores.c.watch({ key: "a/1", from: revision + 1 })))
+      const one = yield* Effect.forkChild(Stream.runHead(stores.c.watch({ key: "a/1", from: revision + 1 })))
       yield* stores.a.put("a/2", "new")
       yield* stores.a.put("b", "another")
       yield* stores.a.delete("a/absent")
       yield* stores.a.compareAndSet("a/1", "wrong", "never")
       yield* stores.a.compareAndSet("a/1", "old", "newer")
       yield* stores.a.delete("a/2")
-      expect(Chunk.toReadonlyArray(yield* Fiber.join(watching))).toEqual([
+      expect(yield* Fiber.join(watching)).toEqual([
         { revision: 2, events: [{ _tag: "Put", key: "a/2", value: "new" }] },
         { revision: 6, events: [{ _tag: "Put", key: "a/1", value: "newer" }] },
         { revision: 7, events: [{ _tag: "Delete", key: "a/2" }] }
@@ -105,7 +104,7 @@ describe("the keys of a KeyValue store", () => {
 })
 
 describe("leases of a KeyValue store", () => {
-  it.scoped.each([1_000, 10_000])(
+  it.effect.each([1_000, 10_000])(
     "law: %i leases that run out together share commits, and end within a second",
     (count) =>
       going(Effect.gen(function*() {
@@ -119,7 +118,7 @@ describe("leases of a KeyValue store", () => {
       }))
   )
 
-  it.scoped("are ended by the leader alone, which reads only those that have changed", () =>
+  it.effect("are ended by the leader alone, which reads only those that have changed", () =>
     Effect.gen(function*() {
       let role: "leader" | "follower" = "follower"
       let store = Semantics.initial
@@ -167,7 +166,7 @@ describe("leases of a KeyValue store", () => {
       expect(asked.length).toBe(before)
     }))
 
-  it.scoped("law: keys end with their lease, at the earliest after its time without a renewal, also if the leader is lost", () =>
+  it.effect("law: keys end with their lease, at the earliest after its time without a renewal, also if the leader is lost", () =>
     going(Effect.gen(function*() {
       const cluster = yield* memoryCluster()
       const { stores } = cluster
@@ -179,11 +178,11 @@ describe("leases of a KeyValue store", () => {
         yield* stores.b.leases.keepAlive(lease)
       }
       // counts from the renewal, because virtual time passes while a node stops
-      const almostOver = yield* Effect.fork(Effect.sleep("2900 millis"))
+      const almostOver = yield* Effect.forkChild(Effect.sleep("2900 millis"))
       const leader = yield* cluster.leader
       yield* cluster.stop(leader)
       const name = leader === "a" ? "b" : "a"
-      const ended = yield* Effect.fork(Stream.runHead(stores[name].watch({ prefix: "session/" })))
+      const ended = yield* Effect.forkChild(Stream.runHead(stores[name].watch({ prefix: "session/" })))
       yield* Fiber.join(almostOver)
       expect(keysOf(yield* stores[name].list(""))).toEqual(["other", "session/1"])
       yield* Effect.sleep("5 seconds")

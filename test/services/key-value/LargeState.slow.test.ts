@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { going, memoryCluster, names } from "../support.js"
 
-it.scoped("law: a state that is larger than any frame is snapshotted, survives a restart, and reaches a node that missed it", () =>
+it.effect("law: a state that is larger than any frame is snapshotted, survives a restart, and reaches a node that missed it", () =>
   going(Effect.gen(function*() {
     const cluster = yield* memoryCluster({ checkpointBytes: 1_000_000, timeout: "30 seconds" })
     yield* cluster.stores.a.put("warm", "up")

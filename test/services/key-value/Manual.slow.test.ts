@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url"
 import { ClusterNode, KeyValue } from "synod"
 import { TestCluster } from "synod/testing"
 import { expect } from "vitest"
-import { repository } from "../../edition/repository.js"
+import { repository } from "../../repository.js"
 import { it } from "../../simulated.js"
 
 const blocks = readFileSync(`${repository}docs/services/key-value.md`, "utf8").split("```ts\n")
@@ -30,7 +30,7 @@ it.sim(
     const cluster = yield* start
     const { a, b, c } = cluster.nodes
     const shows = (value: string | null) => soon(Effect.map(b.run(worker), (found) => expect(found).toBe(value)))
-    yield* Effect.fork(Effect.ignore(a.run(announce)))
+    yield* Effect.forkChild(Effect.ignore(a.run(announce)))
     yield* shows("ready")
     yield* cluster.cut(a, [b, c])
     yield* shows(null)
@@ -46,7 +46,7 @@ it.sim(
   { seeds: 3 },
   Effect.gen(function*() {
     const { nodes: { a, b, c } } = yield* start
-    yield* Effect.fork(Effect.ignore(a.run(announce)))
+    yield* Effect.forkChild(Effect.ignore(a.run(announce)))
     yield* soon(Effect.map(b.run(worker), (found) => expect(found).toBe("ready")))
     yield* Effect.all([b.kill, c.kill])
     yield* Effect.sleep("30 seconds")
@@ -65,7 +65,7 @@ it.sim(
     const cluster = yield* start
     const { a, b, c } = cluster.nodes
     yield* cluster.cut(a, [b, c])
-    const watcher = yield* Effect.fork(a.run(follow))
+    const watcher = yield* Effect.forkChild(a.run(follow))
     const end = yield* Effect.timeoutOption(Fiber.await(watcher), "1 minute")
     expect(end).toEqual(Option.none())
   })

@@ -21,14 +21,14 @@ const locks = DistributedLock.layer().pipe(
   Layer.provide(Network.layerMemory())
 )
 
-it.scopedLive("an owner enters a cohort at once after its last hand-over, and waits until the lock is free", () =>
+it.live("an owner enters a cohort at once after its last hand-over, and waits until the lock is free", () =>
   quiet(Effect.gen(function*() {
     const { acquire } = Context.get(yield* Layer.build(locks), DistributedLock)
     const tokens: Array<bigint> = []
     const enter = () =>
       new Promise<void>((resolve, reject) => {
         const scope = Effect.runSync(Scope.make())
-        Effect.runCallback(Scope.extend(acquire("x", { owner: "one", fairness: { cohort: 5 } }), scope), {
+        Effect.runCallback(Scope.provide(acquire("x", { owner: "one", fairness: { cohort: 5 } }), scope), {
           onExit: (exit) => {
             if (Exit.isFailure(exit)) return reject(new Error(String(exit.cause)))
             tokens.push(exit.value.token)

@@ -31,8 +31,8 @@ const counting = (foundation, around) =>
       }).pipe(Effect.delay(400), Effect.repeat({ until: () => isOver }))
     const faults = Effect.forEach([0, 1], (round) =>
       Effect.gen(function*() {
-        const node = yield* Effect.async((resume) => void (victim = (one) => resume(Effect.succeed(one))))
-        yield* Effect.sleep(yield* Random.nextIntBetween(0, 30))
+        const node = yield* Effect.callback((resume) => void (victim = (one) => resume(Effect.succeed(one))))
+        yield* Effect.sleep(yield* Random.nextIntBetween(0, 30, { halfOpen: true }))
         yield* strike(node, round)
       }))
     for (const node of nodes) yield* cluster.slow(node, nodes.filter((one) => one !== node), 2)

@@ -29,8 +29,8 @@ describe("the end of the service", () => {
           yield* Layer.buildWithScope(DistributedLock.layerMemory, lockSession),
           DistributedLock
         )
-        yield* Scope.extend(locks.acquire("x", { owner: "holder" }), lockSession)
-        const waiter = yield* Effect.fork(
+        yield* Scope.provide(locks.acquire("x", { owner: "holder" }), lockSession)
+        const waiter = yield* Effect.forkChild(
           Effect.flip(locks.withLock("x", { fairness, owner: "waiter" })(() => Effect.void))
         )
         yield* queued(locks, "x", 1)

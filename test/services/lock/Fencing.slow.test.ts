@@ -1,5 +1,5 @@
 /** Each form of a lock protects each kind of machine. */
-import { Effect, Fiber, Layer } from "effect"
+import { Effect, Fiber, Latch, Layer } from "effect"
 import { DistributedLock } from "synod"
 import { describe, expect } from "vitest"
 import {
@@ -35,7 +35,7 @@ describe("a write that is delayed beyond the lease is refused", () => {
       exclusive
     ],
     "a lock whose body has a detached fiber": [
-      (body) => exclusive(Effect.flatMap(Effect.forkDaemon(body), Fiber.join)),
+      (body) => exclusive(Effect.flatMap(Effect.forkDetach(body), Fiber.join)),
       exclusive
     ],
     "an acquire around another Scope": [(body) => scoped(DistributedLock.acquire("x"))(Effect.scoped(body)), exclusive]
@@ -48,8 +48,8 @@ describe("a write that is delayed beyond the lease is refused", () => {
 
   story("under a permit, while an older holder stays and writes", function*() {
     const stage = yield* start()
-    const gate = yield* Effect.makeLatch()
-    const older = yield* Effect.fork(stage.nodes[2].run(permit(Effect.zipRight(gate.await, note("older")))))
+    const gate = yield* Latch.make()
+    const older = yield* Effect.forkChild(stage.nodes[2].run(permit(Effect.andThen(gate.await, note("older")))))
     yield* Effect.sleep("3 seconds")
     yield* stage.nodes[2].run(Effect.ignore(Effect.flatMap(Notes, (all) => all.transferLeadership())))
     expect(yield* afterLateWrite(stage, permit, permit)).toEqual(refused)
@@ -79,7 +79,7 @@ describe("a write that is delayed beyond the lease is refused", () => {
 story("the other commands of a refused batch are executed, and replays and snapshots keep the fence", function*() {
   const stage = yield* start("raft", services, { snapshotEvery: 4 })
   const write = (text) =>
-    Effect.zipRight(Effect.forkDaemon(DistributedLock.unfenced(Effect.exit(note("beside")))), note(text))
+    Effect.andThen(Effect.forkDetach(DistributedLock.unfenced(Effect.exit(note("beside")))), note(text))
   const read = Effect.tap(notes, () => Effect.replicateEffect(note(""), 6))
   const { stored } = yield* afterLateWrite(stage, exclusive, exclusive, { read, write })
   expect(stored.filter(Boolean)).toEqual(["beside"])
@@ -89,17 +89,17 @@ story("the other commands of a refused batch are executed, and replays and snaps
 
 story("a lost lock refuses the fibers that have inherited it, and no others", function*() {
   const { cluster, nodes: [a, b, c] } = yield* start()
-  const late = Effect.forkDaemon(Effect.delay(Effect.flip(note("late")), "15 seconds"))
+  const late = Effect.forkDetach(Effect.delay(Effect.flip(note("late")), "15 seconds"))
   const program = Effect.gen(function*() {
-    yield* Effect.forkScoped(Effect.zipRight(DistributedLock.acquire("leader"), Effect.never))
+    yield* Effect.forkScoped(Effect.andThen(DistributedLock.acquire("leader"), Effect.never))
     const fork = yield* Effect.scoped(Effect.gen(function*() {
       const { lost } = yield* DistributedLock.acquire("x")
-      return yield* Effect.zipLeft(late, lost)
+      return yield* Effect.tap(late, lost)
     }))
     const { reason } = yield* Fiber.join(fork)
     return [reason, yield* Effect.timeout(note("beside"), "1 minute")]
   })
-  const running = yield* Effect.fork(a.run(Effect.scoped(program)))
+  const running = yield* Effect.forkChild(a.run(Effect.scoped(program)))
   yield* Effect.all([Effect.delay(cluster.cut(a, [b, c]), "3 seconds"), Effect.delay(cluster.heal, "5 seconds")])
   expect(yield* Fiber.join(running)).toEqual(["LockLost", 0])
 })

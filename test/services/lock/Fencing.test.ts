@@ -12,8 +12,8 @@ story("a put that is delayed beyond the lease is refused", function*() {
 
 story("a write after the loss fails with LockLost", function*() {
   const { cluster, nodes: [a, b, c] } = yield* start()
-  const body = ({ lost }) => Effect.zipRight(lost, Effect.flip(Effect.delay(note("late"), "10 seconds")))
-  const holder = yield* Effect.fork(a.run(DistributedLock.withLock("x", { onSessionLost: "signal" })(body)))
+  const body = ({ lost }) => Effect.andThen(lost, Effect.flip(Effect.delay(note("late"), "10 seconds")))
+  const holder = yield* Effect.forkChild(a.run(DistributedLock.withLock("x", { onSessionLost: "signal" })(body)))
   yield* Effect.all([Effect.delay(cluster.cut(a, [b, c]), "3 seconds"), Effect.delay(cluster.heal, "5 seconds")])
   expect(yield* Fiber.join(holder)).toMatchObject({ reason: "LockLost", message: expect.stringContaining("\"x\"") })
 })
@@ -29,7 +29,7 @@ describe("a lock stays held until a write has ended", () => {
       yield* soon(a.run(note("warm")))
       yield* cluster.slow(a, [b, c], 100)
       const count = () => Effect.flatMap(Notes, (all) => all.read((state) => state.length, { level: "sequential" }))
-      const exit = yield* a.run(Effect.exit(exclusive(Effect.zipRight(notes, write))))
+      const exit = yield* a.run(Effect.exit(exclusive(Effect.andThen(notes, write))))
       expect([Exit.isFailure(exit), yield* a.run(count())]).toEqual([true, 2])
     })
   }

@@ -5,11 +5,11 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Ref from "effect/Ref"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import * as Choice from "synod/core/Choice"
 import * as History from "synod/lab/consistency/History"
@@ -35,7 +35,7 @@ describe("a lost holder", () => {
         const cut = yield* cluster.follower
         const [other] = others(cut)
         const gone = { from: 0, until: 0 }
-        const holder = yield* Effect.fork(
+        const holder = yield* Effect.forkChild(
           cluster.nodes[cut].locks.withLock("x")(() =>
             Effect.ensuring(
               Effect.never,
@@ -66,8 +66,8 @@ describe("a lost holder", () => {
           const cut = yield* cluster.follower
           const { locks } = cluster.nodes[others(cut)[0]!]
           const held = yield* Scope.make()
-          yield* Scope.extend(locks.acquire("x"), held)
-          const waiter = yield* Effect.fork(
+          yield* Scope.provide(locks.acquire("x"), held)
+          const waiter = yield* Effect.forkChild(
             cluster.nodes[cut].locks.withLock("x", { fairness })(({ token }) => Effect.succeed(token))
           )
           yield* queued(locks, "x", 1)
@@ -116,19 +116,19 @@ describe("a hand-over", () => {
         const leader = yield* cluster.leader
         const [one, two] = others(leader).map((name) => cluster.nodes[name].locks)
         const holder = yield* Scope.make()
-        const tokens = [(yield* Scope.extend(one!.acquire("x"), holder)).token]
+        const tokens = [(yield* Scope.provide(one!.acquire("x"), holder)).token]
         const waiters = []
         for (const [i, locks] of [two!, one!].entries()) {
           waiters.push(
-            yield* Effect.fork(locks.withLock("x")(({ token }) => Effect.sync(() => void tokens.push(token))))
+            yield* Effect.forkChild(locks.withLock("x")(({ token }) => Effect.sync(() => void tokens.push(token))))
           )
           yield* queued(cluster.nodes[leader].locks, "x", i + 1)
         }
         yield* Effect.sleep(200) // the other nodes learn about the queue
         yield* cluster.isolate(leader)
-        const released = yield* Effect.fork(Scope.close(holder, Exit.void))
+        const released = yield* Effect.forkChild(Scope.close(holder, Exit.void))
         yield* Effect.repeat(Effect.sleep(1), { until: () => tokens.length === 3 })
-        expect(Option.isNone(yield* Fiber.poll(released))).toBe(true)
+        expect(Option.isNone(yield* Effect.sync(() => Option.fromUndefinedOr(released.pollUnsafe())))).toBe(true)
         expect(tokens).toEqual(tokens.toSorted((a, b) => a < b ? -1 : 1))
         yield* Fiber.joinAll([released, ...waiters])
         expect(yield* one!.inspect("x")).toEqual({ holders: [], queue: [] })
@@ -152,7 +152,7 @@ describe("the leader crashes while a command is under way", () => {
     ["cancel", (locks, crash) =>
       Effect.gen(function*() {
         yield* locks.acquire("x", { owner: "one" })
-        yield* Effect.fork(Effect.delay(crash, 199))
+        yield* Effect.forkChild(Effect.delay(crash, 199))
         const error = yield* Effect.flip(locks.acquire("x", { owner: "two", timeout: 200 }))
         expect(error).toMatchObject({ _tag: "LockTimeout" })
       })],
@@ -196,7 +196,7 @@ describe("fencing", () => {
           })
         )
       const paused = yield* cluster.follower
-      const slow = yield* Effect.fork(add(paused, 3_000))
+      const slow = yield* Effect.forkChild(add(paused, 3_000))
       yield* Effect.sleep(300)
       yield* cluster.isolate(paused)
       yield* Effect.all(others(paused).flatMap((name) => [add(name, 10), add(name, 10)]), { concurrency: "unbounded" })
@@ -212,8 +212,8 @@ describe("fencing", () => {
         const resource = yield* FencedResource.make(0)
         const { accepted, sum } = yield* counted(cluster, resource.get, (grant, value) =>
           Effect.map(
-            Effect.either(resource.run(grant.token)(() => value)),
-            Either.isRight
+            Effect.result(resource.run(grant.token)(() => value)),
+            Result.isSuccess
           ))
         expect([accepted, sum]).toEqual([4, 4])
       })

@@ -17,9 +17,9 @@ it.sim(
       "a",
       Layer.provide(DistributedLock.layer({ lease: "1 hour" }), Raft.layer({ node: "a", nodes: ["a"] }))
     )
-    yield* Effect.fork(Effect.delay(a.setDiskFaults({ failure: { code: "EROFS", probability: 1 } }), "5 seconds"))
+    yield* Effect.forkChild(Effect.delay(a.setDiskFaults({ failure: { code: "EROFS", probability: 1 } }), "5 seconds"))
     const hold = Effect.flatMap(DistributedLock, (locks) => locks.acquire("x"))
-    const closed = a.run(Effect.scoped(Effect.zipRight(hold, Effect.sleep("10 seconds"))))
+    const closed = a.run(Effect.scoped(Effect.andThen(hold, Effect.sleep("10 seconds"))))
     expect(yield* Effect.timeoutOption(closed, "20 seconds")).toEqual(Option.some(undefined))
     yield* a.stop
   })

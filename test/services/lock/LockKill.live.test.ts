@@ -37,7 +37,7 @@ const holder = (folder: string, ports: Ports) =>
   )
 
 describe("a holder whose process is killed", () => {
-  it.scopedLive("law: the next client gets the lock; a late write changes only a resource that ignores tokens", () =>
+  it.live("law: the next client gets the lock; a late write changes only a resource that ignores tokens", () =>
     Effect.gen(function*() {
       const data = yield* folder
       const ports = { a: yield* freePort, b: yield* freePort, c: yield* freePort }
@@ -49,12 +49,12 @@ describe("a holder whose process is killed", () => {
       // the write is in flight when its sender is killed, and arrives after the write of the next holder
       const late = yield* Deferred.make<ReturnType<typeof write.decode>>()
       const receive = (_: NodeId.NodeId, message: ReturnType<typeof write.decode>) =>
-        void Deferred.unsafeDone(late, Effect.succeed(message))
+        void Deferred.doneUnsafe(late, Effect.succeed(message))
       yield* network.join({ node: NodeId.make("a"), channel: resource, codec: write, receive })
 
       const { kill } = yield* holder(data, ports)
       const old = yield* Deferred.await(late)
-      const next = yield* Effect.fork(
+      const next = yield* Effect.forkChild(
         patiently(
           locks.withLock("x")(({ token }) =>
             Effect.gen(function*() {

@@ -3,14 +3,15 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as MutableRef from "effect/MutableRef"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import { fiberIds } from "synod/lab/testing/internal/effectGlobals"
 import type { DistributedLockService, LockOptions } from "synod/services/DistributedLock"
 import { DistributedLock } from "synod/services/DistributedLock"
+import * as OldEffect from "../../old/Effect.js"
 import { isSoak } from "../../scale.js"
 import { going } from "../support.js"
 import { lockCluster } from "./lockSupport.js"
@@ -51,20 +52,23 @@ for (const [ground, service] of grounds) {
         readonly [string, (work: Effect.Effect<void, unknown>) => Effect.Effect<unknown, unknown, Scope.Scope>]
       > = [
         ["run by Effect.all", (work) => Effect.all([work, work, work], { concurrency: "unbounded" })],
-        ["forked", (work) => Effect.flatMap(Effect.all([Effect.fork(work), Effect.fork(work)]), Fiber.joinAll)],
+        [
+          "forked",
+          (work) => Effect.flatMap(Effect.all([Effect.forkChild(work), Effect.forkChild(work)]), Fiber.joinAll)
+        ],
         [
           "forked beside the body",
-          (work) => Effect.flatMap(Effect.fork(work), (fiber) => Effect.zipRight(work, Fiber.join(fiber)))
+          (work) => Effect.flatMap(Effect.forkChild(work), (fiber) => Effect.andThen(work, Fiber.join(fiber)))
         ],
         [
           "forked as daemons",
-          (work) => Effect.flatMap(Effect.all([Effect.forkDaemon(work), Effect.forkScoped(work)]), Fiber.joinAll)
+          (work) => Effect.flatMap(Effect.all([Effect.forkDetach(work), Effect.forkScoped(work)]), Fiber.joinAll)
         ],
         ["under timeouts", (work) => Effect.all([Effect.timeout(work, "1 minute"), work], { concurrency: 2 })],
         [
           "in a race",
           (work) =>
-            Effect.raceWith(work, work, {
+            OldEffect.raceWith(work, work, {
               onSelfDone: (_, other) => Fiber.join(other),
               onOtherDone: (_, self) => Fiber.join(self)
             })
@@ -109,7 +113,7 @@ for (const [ground, service] of grounds) {
         Effect.gen(function*() {
           const { seen, work } = counter()
           const enter = locks.withLock("order", options)(work)
-          const late = yield* locks.withLock("order", options)(() => Effect.forkDaemon(Effect.delay(enter, 50)))
+          const late = yield* locks.withLock("order", options)(() => Effect.forkDetach(Effect.delay(enter, 50)))
           yield* Effect.sleep(45)
           yield* enter
           yield* enter
@@ -124,15 +128,15 @@ for (const [ground, service] of grounds) {
             const { seen, work } = counter()
             const [entered, leave] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
             const stay = locks.withLock("order", options)((grant) =>
-              Effect.zipRight(Deferred.succeed(entered, undefined), Effect.zipRight(Deferred.await(leave), work(grant)))
+              Effect.andThen(Deferred.succeed(entered, undefined), Effect.andThen(Deferred.await(leave), work(grant)))
             )
             const late = yield* locks.withLock("order", options)(() =>
-              Effect.zipLeft(Effect.forkDaemon(stay), Deferred.await(entered))
+              Effect.tap(Effect.forkDetach(stay), Deferred.await(entered))
             )
             expect(yield* Effect.flip(locks.withLock("order", { ...options, timeout: 100 })(work))).toMatchObject({
               _tag: "LockTimeout"
             })
-            const next = yield* Effect.fork(
+            const next = yield* Effect.forkChild(
               Effect.all([1, 2].map(() => locks.withLock("order", options)(work)), { concurrency: 2 })
             )
             yield* Deferred.succeed(leave, undefined)
@@ -160,10 +164,10 @@ for (const [ground, service] of grounds) {
           Effect.gen(function*() {
             const owner = locks.withLock("x", { onSessionLost })((grant) => Effect.succeed(grant.owner))
             const before = yield* owner
-            const forked = yield* locks.withLock("y", { onSessionLost })(() => Effect.forkDaemon(Effect.sleep(10)))
+            const forked = yield* locks.withLock("y", { onSessionLost })(() => Effect.forkDetach(Effect.sleep(10)))
             yield* Fiber.join(forked)
             expect(yield* owner).toEqual(before)
-            const alone = yield* Fiber.join(yield* Effect.fork(owner))
+            const alone = yield* Fiber.join(yield* Effect.forkChild(owner))
             expect(alone.holder).not.toContain("/")
           })
       )
@@ -211,26 +215,26 @@ for (const [ground, service] of grounds) {
         const cross = (first: string, second: string, own: Deferred.Deferred<void>, other: Deferred.Deferred<void>) =>
           locks.withLock(first)(() =>
             Deferred.succeed(own, undefined).pipe(
-              Effect.zipRight(Deferred.await(other)),
-              Effect.zipRight(Effect.all([locks.withLock(second)(() => Effect.void), Effect.void], { concurrency: 2 }))
+              Effect.andThen(Deferred.await(other)),
+              Effect.andThen(Effect.all([locks.withLock(second)(() => Effect.void), Effect.void], { concurrency: 2 }))
             )
           )
         const ends = yield* Effect.all(
-          [cross("a", "b", one, two), cross("b", "a", two, one)].map((way) => Effect.either(way)),
+          [cross("a", "b", one, two), cross("b", "a", two, one)].map((way) => Effect.result(way)),
           { concurrency: 2 }
         )
-        expect(ends.map((end) => Either.isLeft(end) ? end.left : "done").map(String).toSorted()).toEqual([
+        expect(ends.map((end) => Result.isFailure(end) ? end.failure : "done").map(String).toSorted()).toEqual([
           expect.stringContaining("would close a cycle"),
           "done"
         ])
       }))
 
     type Work = Effect.Effect<unknown, unknown>
-    const forked = (work: Work): Work => Effect.flatMap(Effect.fork(work), Fiber.join)
+    const forked = (work: Work): Work => Effect.flatMap(Effect.forkChild(work), Fiber.join)
     /** As a text, the id of this fiber is greater than those of all later ones. */
     const early = (work: Work): Work => {
       const setIds = (id: number) => Effect.sync(() => MutableRef.getAndSet(fiberIds, id))
-      return Effect.acquireUseRelease(setIds(9e8), () => forked(Effect.zipRight(setIds(1e9), work)), setIds)
+      return Effect.acquireUseRelease(setIds(9e8), () => forked(Effect.andThen(setIds(1e9), work)), setIds)
     }
     const bodies: Record<string, (locks: DistributedLockService, work: Work) => Work> = {
       "a fiber that has entered again": ({ withLock }, work) => withLock("a")(() => forked(withLock("a")(() => work))),
@@ -243,8 +247,8 @@ for (const [ground, service] of grounds) {
           const take = (name: string, after: number) =>
             Effect.delay(forked(locks.withLock(name, { timeout: "5 seconds" })(() => Effect.void)), after)
           const ways = [holding(locks, take("b", 500)), locks.withLock("b")(() => take("a", 700))]
-          const ends = yield* Effect.all(ways, { concurrency: 2, mode: "either" })
-          expect(ends.filter(Either.isLeft)).toMatchObject([{ left: { _tag: "LockDeadlock" } }])
+          const ends = yield* Effect.all(ways, { concurrency: 2, mode: "result" })
+          expect(ends.filter(Result.isFailure)).toMatchObject([{ left: { _tag: "LockDeadlock" } }])
         }))
     }
 
@@ -254,7 +258,7 @@ for (const [ground, service] of grounds) {
         const next = (left: number): Effect.Effect<void> =>
           locks.withLock("x")(({ owner }) => {
             const end = Effect.asVoid(Deferred.succeed(done, owner.holder))
-            return left === 0 ? end : Effect.asVoid(Effect.forkDaemon(next(left - 1)))
+            return left === 0 ? end : Effect.asVoid(Effect.forkDetach(next(left - 1)))
           }).pipe(Effect.orDie)
         yield* next(50)
         expect((yield* Deferred.await(done)).length).toBeLessThan(30)

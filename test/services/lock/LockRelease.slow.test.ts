@@ -88,13 +88,16 @@ describe("the release of a lock", () => {
     ({ a, b, engine }) =>
       Effect.gen(function*() {
         const ends = (fiber: Fiber.Fiber<unknown, unknown>) =>
-          Effect.zipRight(Effect.sleep(500), Effect.map(Fiber.poll(fiber), Option.isSome))
-        expect(yield* ends(yield* Effect.fork(a.withLock("x")(() => engine.pause)))).toBe(true)
+          Effect.andThen(
+            Effect.sleep(500),
+            Effect.map(Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())), Option.isSome)
+          )
+        expect(yield* ends(yield* Effect.forkChild(a.withLock("x")(() => engine.pause)))).toBe(true)
         yield* engine.resume
         const own = yield* Scope.make()
-        yield* Scope.extend(a.acquire("x"), own)
+        yield* Scope.provide(a.acquire("x"), own)
         yield* engine.pause
-        const closing = yield* Effect.fork(Scope.close(own, Exit.void))
+        const closing = yield* Effect.forkChild(Scope.close(own, Exit.void))
         expect(yield* ends(closing)).toBe(false)
         yield* engine.resume
         yield* Fiber.join(closing)

@@ -2,23 +2,25 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Metric from "effect/Metric"
-import * as MetricState from "effect/MetricState"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as Tracer from "effect/Tracer"
 import type { LockOptions } from "synod/services/DistributedLock"
 import { DistributedLock } from "synod/services/DistributedLock"
+import * as OldEffect from "../../old/Effect.js"
+import * as OldMetric from "../../old/Metric.js"
+import * as OldMetricState from "../../old/MetricState.js"
+import * as OldTracer from "../../old/Tracer.js"
 
 /** Returns the number and the sum of seconds of each histogram, and the value of the gauge. */
-const measured = Effect.map(Metric.snapshot, (pairs) => {
+const measured = Effect.map(OldMetric.snapshot, (pairs) => {
   const of = (name: string) => pairs.find(({ metricKey }) => metricKey.name === `synod_lock_${name}`)?.metricState
   const histogram = (name: string) => {
     const state = of(name)
-    return state !== undefined && MetricState.isHistogramState(state) ? [state.count, state.sum] : [0, 0]
+    return state !== undefined && OldMetricState.isHistogramState(state) ? [state.count, state.sum] : [0, 0]
   }
   const waiting = of("waiting")
   return {
-    waiting: waiting !== undefined && MetricState.isGaugeState(waiting) ? Number(waiting.value) : 0,
+    waiting: waiting !== undefined && OldMetricState.isGaugeState(waiting) ? Number(waiting.value) : 0,
     waits: histogram("wait_seconds"),
     holds: histogram("hold_seconds")
   }
@@ -26,13 +28,14 @@ const measured = Effect.map(Metric.snapshot, (pairs) => {
 
 const ways: ReadonlyArray<readonly [string, LockOptions]> = [["the log", {}], ["a cohort", { fairness: { cohort: 9 } }]]
 
-describe.sequential("the metrics of locks", () => {
+describe("the metrics of locks", () => {
   for (const [name, options] of ways) {
-    it.scoped(`law: with grants by ${name}, they have the number of waiting clients, and the waiting and holding time of each grant`, () =>
+    it.effect(`law: with grants by ${name}, they have the number of waiting clients, and the waiting and holding time of each grant`, () =>
       Effect.gen(function*() {
         const locks = yield* DistributedLock
         const before = yield* measured
-        const enter = (more: LockOptions) => Effect.fork(locks.withLock("x", more)(() => Effect.sleep("2 seconds")))
+        const enter = (more: LockOptions) =>
+          Effect.forkChild(locks.withLock("x", more)(() => Effect.sleep("2 seconds")))
         const first = yield* enter(options)
         yield* TestClock.adjust("1 second")
         const second = yield* enter(options)
@@ -56,9 +59,9 @@ describe("the spans of locks", () => {
   /** The attributes of the spans that a program opens under a parent. */
   const spansOf = <A, E, R>(program: Effect.Effect<A, E, R>, isSampled: boolean | undefined) =>
     Effect.gen(function*() {
-      const own = yield* Effect.tracer
+      const own = yield* OldEffect.tracer
       const spans: Array<Tracer.Span> = []
-      const tracer = Tracer.make({
+      const tracer = OldTracer.make({
         context: (f) => f(),
         span: (...args) => {
           const span = own.span(...args)

@@ -1,10 +1,9 @@
 /** A lease is renewed a third of its time after the last request was sent, however late the answer came. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import { hold } from "../../../src/server/client/internal/lease.js"
 import type { Members } from "../../../src/server/client/internal/members.js"
 import { campaign } from "../../../src/services/consensus/internal/shared-log/lease.js"
@@ -12,12 +11,12 @@ import { campaign } from "../../../src/services/consensus/internal/shared-log/le
 /** Whether a lease of three seconds is lost within ten. */
 const isLost = (lease: Effect.Effect<{ readonly lost: Effect.Effect<void> }, unknown, Scope.Scope>) =>
   Effect.gen(function*() {
-    const waiting = yield* Effect.fork(Effect.flatMap(lease, ({ lost }) => lost))
+    const waiting = yield* Effect.forkChild(Effect.flatMap(lease, ({ lost }) => lost))
     for (let i = 0; i < 100; i++) yield* TestClock.adjust(100)
-    return Option.isSome(yield* Fiber.poll(waiting))
+    return Option.isSome(yield* Effect.sync(() => Option.fromUndefinedOr(waiting.pollUnsafe())))
   })
 
-it.scoped("a leadership that was granted late is kept, unless its time is over", () =>
+it.effect("a leadership that was granted late is kept, unless its time is over", () =>
   Effect.gen(function*() {
     const grantedAfter = (millis: number) =>
       campaign({
@@ -29,14 +28,14 @@ it.scoped("a leadership that was granted late is kept, unless its time is over",
     expect([yield* isLost(grantedAfter(2_000)), yield* isLost(grantedAfter(2_800))]).toEqual([false, true])
   }))
 
-it.scoped("a leadership is kept if each renewal takes more than a third of its time", () =>
+it.effect("a leadership is kept if each renewal takes more than a third of its time", () =>
   Effect.gen(function*() {
     const renew = () => Effect.delay(Effect.succeed(true), 1_200)
     const lease = { millis: 3_000, acquire: Effect.succeed(1), renew, release: () => Effect.void }
     expect(yield* isLost(campaign(lease))).toBe(false)
   }))
 
-it.scoped("a lease of a client that was granted late is kept, unless the renewal is late too", () =>
+it.effect("a lease of a client that was granted late is kept, unless the renewal is late too", () =>
   Effect.gen(function*() {
     const renewedAfter = (millis: number) => {
       const keys = {

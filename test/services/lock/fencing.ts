@@ -52,7 +52,7 @@ export const locks = (use) => Effect.flatMap(DistributedLock.DistributedLock, us
 export const exclusive = (body) => DistributedLock.withLock("x")(() => body)
 export const shared = (body) => DistributedLock.withLock("x", { mode: "shared" })(() => body)
 export const permit = (body) => locks((all) => all.semaphore("s", 2).withPermits(1)(body))
-export const scoped = (acquire) => (body) => Effect.scoped(Effect.zipRight(acquire, body))
+export const scoped = (acquire) => (body) => Effect.scoped(Effect.andThen(acquire, body))
 
 export const note = (text, options) => Effect.flatMap(Notes, (notes) => notes.propose(text, options))
 export const notes = Effect.flatMap(Notes, (all) => all.read((state) => state))
@@ -64,7 +64,7 @@ export const afterLateWrite = Effect.fnUntraced(
     yield* soon(a.run(read))
     const [isInside, isCut] = [yield* Deferred.make(), yield* Deferred.make()]
     const body = Effect.all([read, Deferred.succeed(isInside, true), Deferred.await(isCut), Effect.exit(write("late"))])
-    const late = yield* Effect.fork(a.run(Effect.exit(first(body))))
+    const late = yield* Effect.forkChild(a.run(Effect.exit(first(body))))
     yield* Deferred.await(isInside)
     yield* cluster.cut(a, [b, ...others])
     yield* Deferred.succeed(isCut, true)

@@ -14,7 +14,7 @@ const program = Effect.gen(function*() {
   const endpoint = yield* network.join({ node: NodeId.make("c"), channel: resource, codec: write, receive: () => {} })
   yield* patiently(
     locks.withLock("x")(({ token }) =>
-      Effect.zipRight(Effect.sync(() => endpoint.send(NodeId.make("a"), { token, value: 1 })), Effect.never)
+      Effect.andThen(Effect.sync(() => endpoint.send(NodeId.make("a"), { token, value: 1 })), Effect.never)
     )
   )
 })

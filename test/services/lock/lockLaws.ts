@@ -2,11 +2,11 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
-import * as Scope from "effect/Scope"
+import * as Result from "effect/Result"
+import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { DistributedLockService } from "synod/services/DistributedLock"
 import { going } from "../support.js"
@@ -19,14 +19,14 @@ type Ground = Effect.Effect<readonly [DistributedLockService, DistributedLockSer
 const holding = (locks: DistributedLockService, name: string, owner: string) =>
   Effect.gen(function*() {
     const [entered, leave] = [yield* Deferred.make<bigint>(), yield* Deferred.make<void>()]
-    const fiber = yield* Effect.fork(
+    const fiber = yield* Effect.forkChild(
       locks.withLock(name, { owner })((grant) =>
-        Effect.zipRight(Deferred.succeed(entered, grant.token), Deferred.await(leave))
+        Effect.andThen(Deferred.succeed(entered, grant.token), Deferred.await(leave))
       )
     )
     return {
       entered: Deferred.await(entered),
-      leave: Effect.zipRight(Deferred.succeed(leave, undefined), Fiber.join(fiber)),
+      leave: Effect.andThen(Deferred.succeed(leave, undefined), Fiber.join(fiber)),
       fiber
     }
   })
@@ -47,12 +47,12 @@ export const describeLaws = (name: string, ground: Ground) => {
         const rest = []
         for (const [i, locks] of [b, a, b, a].entries()) {
           rest.push(
-            yield* Effect.fork(
+            yield* Effect.forkChild(
               locks.withLock("x")((grant) =>
                 Effect.sync(() => {
                   order.push(`${i} in`)
                   tokens.push(grant.token)
-                }).pipe(Effect.zipRight(Effect.sleep(20)), Effect.zipRight(Effect.sync(() => order.push(`${i} out`))))
+                }).pipe(Effect.andThen(Effect.sleep(20)), Effect.andThen(Effect.sync(() => order.push(`${i} out`))))
               )
             )
           )
@@ -75,7 +75,7 @@ export const describeLaws = (name: string, ground: Ground) => {
               2,
               outer.token
             ])
-            const forked = yield* Effect.fork(a.withLock("x")(({ holds }) => Effect.succeed(holds)))
+            const forked = yield* Effect.forkChild(a.withLock("x")(({ holds }) => Effect.succeed(holds)))
             expect(yield* Fiber.join(forked)).toBe(2)
             expect(Option.isNone(yield* a.tryAcquire("x", { owner: "another" }))).toBe(true)
             expect(yield* Effect.flip(a.withLock("x", { maxHolds: 1 })(() => Effect.void))).toMatchObject({
@@ -149,7 +149,7 @@ export const describeLaws = (name: string, ground: Ground) => {
       Effect.scoped(Effect.gen(function*() {
         yield* a.acquire("x", { owner: "one" })
         yield* b.acquire("y", { owner: "two" })
-        const blocked = yield* Effect.fork(Effect.scoped(a.acquire("y", { owner: "one" })))
+        const blocked = yield* Effect.forkChild(Effect.scoped(a.acquire("y", { owner: "one" })))
         yield* queued(a, "y", 1)
         const error = yield* Effect.flip(b.acquire("x", { owner: "two" }))
         expect(error._tag === "LockDeadlock" && error.cycle.map(({ holder }) => holder)).toEqual(["=two", "=one"])
@@ -175,11 +175,11 @@ export const describeLaws = (name: string, ground: Ground) => {
 
     law("a watcher sees a lock's story in the order of the log", (a, b) =>
       Effect.gen(function*() {
-        const story = yield* Effect.fork(Stream.runCollect(Stream.take(a.watch("x"), 6)))
+        const story = yield* Effect.forkChild(Stream.runCollect(Stream.take(a.watch("x"), 6)))
         yield* Effect.sleep(100)
         const one = yield* holding(a, "x", "one")
         yield* one.entered
-        yield* Effect.either(Effect.scoped(b.acquire("x", { owner: "two", timeout: 100 })))
+        yield* Effect.result(Effect.scoped(b.acquire("x", { owner: "two", timeout: 100 })))
         const three = yield* holding(b, "x", "three")
         yield* queued(a, "x", 1)
         yield* one.leave
@@ -202,10 +202,10 @@ export const describeLaws = (name: string, ground: Ground) => {
           const order: Array<string> = []
           const tokens: Array<bigint> = []
           const fairness = { cohort: 2 }
-          const first = yield* Effect.fork(a.withLock("x", { fairness })(() => Effect.sleep(300)))
+          const first = yield* Effect.forkChild(a.withLock("x", { fairness })(() => Effect.sleep(300)))
           yield* Effect.sleep(100)
           const enter = (locks: DistributedLockService, who: string, options = {}) =>
-            Effect.fork(
+            Effect.forkChild(
               locks.withLock("x", options)(({ token }) =>
                 Effect.sync(() => {
                   order.push(who)
@@ -226,9 +226,9 @@ export const describeLaws = (name: string, ground: Ground) => {
       Effect.gen(function*() {
         const leave = yield* Deferred.make<void>()
         const enter = (locks: DistributedLockService, name: string, cohort: number) =>
-          Effect.fork(locks.withLock(name, { fairness: { cohort } })(() => Deferred.await(leave)))
+          Effect.forkChild(locks.withLock(name, { fairness: { cohort } })(() => Deferred.await(leave)))
         const isHeld = (name: string) =>
-          Effect.repeat(Effect.zipRight(Effect.sleep(5), a.inspect(name)), {
+          Effect.repeat(Effect.andThen(Effect.sleep(5), a.inspect(name)), {
             until: ({ holders }) => holders.length === 1
           })
         const fibers = [yield* enter(a, "x", 2), yield* enter(b, "y", 2)]
@@ -251,10 +251,10 @@ export const describeLaws = (name: string, ground: Ground) => {
               2,
               token
             ])
-            const late = yield* Effect.either(
+            const late = yield* Effect.result(
               a.withLock("x", { ...options, owner: "two", timeout: 50 })(() => Effect.void)
             )
-            expect(Either.isLeft(late) && late.left._tag).toBe("LockTimeout")
+            expect(Result.isFailure(late) && late.failure._tag).toBe("LockTimeout")
           })
         )
         yield* Effect.sleep(100)

@@ -37,6 +37,6 @@ export const lockNode = (node: keyof Ports, ports: Ports, folder: string) =>
   )
 
 /** A write of a holder, with its token. */
-export const write = fromSchema(Schema.Struct({ token: Schema.BigInt, value: Schema.Number }))
+export const write = fromSchema(Schema.Struct({ token: Schema.BigIntFromString, value: Schema.Number }))
 
 export const resource = "resource"

@@ -1,7 +1,6 @@
 /** Three nodes with locks, on virtual time: each can crash or be cut off. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as FaultInjection from "synod/network/FaultInjection"
@@ -11,6 +10,7 @@ import { DistributedLock } from "synod/services/DistributedLock"
 import * as Raft from "synod/services/Raft"
 import type { StartError, Status } from "synod/services/ReplicatedStateMachine"
 import { Consensus } from "synod/services/ReplicatedStateMachine"
+import * as OldLayer from "../../old/Layer.js"
 import type { Name } from "../support.js"
 import { id, memoryGrounds, names } from "../support.js"
 
@@ -39,9 +39,9 @@ export const lockCluster = (
     const control = Context.get(grounds.a, FaultInjection.FaultInjection)
     for (const name of names) {
       const ground = Layer.succeedContext(grounds[name])
-      const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)
+      const own = yield* Scope.fork(scope, "sequential")
       let node: Omit<Node, "locks"> | undefined
-      const seen = Layer.map(
+      const seen = OldLayer.map(
         Layer.provide(Raft.layer({ node: name, nodes: names, seed: name.charCodeAt(0) }), ground),
         (context) => {
           const consensus = Context.get(context, Consensus)
@@ -55,7 +55,7 @@ export const lockCluster = (
           })
         }
       )
-      const built = yield* Scope.extend(
+      const built = yield* Scope.provide(
         Layer.build(DistributedLock.layer(options).pipe(Layer.provide(seen), Layer.provide(ground))),
         own
       )
@@ -83,4 +83,4 @@ export const lockCluster = (
 
 /** Waits until this node knows that `count` requests wait for a lock. */
 export const queued = (locks: DistributedLockService, name: string, count: number) =>
-  Effect.repeat(Effect.zipRight(Effect.sleep(5), locks.inspect(name)), { until: ({ queue }) => queue.length === count })
+  Effect.repeat(Effect.andThen(Effect.sleep(5), locks.inspect(name)), { until: ({ queue }) => queue.length === count })

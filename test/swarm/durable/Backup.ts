@@ -41,7 +41,7 @@ export class Backup {
   /** Begins it within a time, if possible while a send is pending. Only a fault may let it fail. */
   take(duration: number): Effect.Effect<void> {
     const { clients, stage: { count, draws, isHealed, setting: { tempo }, tell, violation }, store } = this.scene
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (let i = 0; i < attempts && !this.isTaken; i++) {
         yield* Effect.sleep(i === 0 ? draws.between(0, duration) : 2 * tempo)
         while (!isHealed() && store.keysOf("outbox").length === 0) yield* Effect.sleep(tempo >> 3)
@@ -69,7 +69,7 @@ export class Backup {
   }
 
   /** It needs a backup, and nodes that have stopped. */
-  readonly restore: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly restore: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { cluster, stage: { count, tell, used, violation }, store } = this.scene
     const { pieces, rewind } = this.taken!
     used("backups")
@@ -82,7 +82,7 @@ export class Backup {
     yield* this.resume
   })
 
-  private readonly resume = Effect.gen(this, function*() {
+  private readonly resume = Effect.gen({ self: this }, function*() {
     const { clients, stage: { count, eventually, setting: { tempo }, violation } } = this.scene
     const before = this.begun
     count("a paused restore")

@@ -1,8 +1,8 @@
 /** The calls of the load. None is repeated, so it records each with its outcome, and judges what one call can show. */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as DurableActor from "../../../src/durable/actors/DurableActor.js"
 import type { DurableActors } from "../../../src/durable/actors/DurableActors.js"
-import * as Fibers from "../../../src/edition/Fibers.js"
 import { currentProcess } from "../../../src/lab/testing/internal/Process.js"
 import { Clients, type Failure, send } from "./joints/Clients.js"
 import { describe, type Plan, type Step, type Way } from "./joints/Plan.js"
@@ -35,7 +35,7 @@ export interface Call {
   failure?: Step | undefined
 }
 
-const ownProcess = () => Fibers.refOf(Fibers.current()!, currentProcess)! // each call runs at a node
+const ownProcess = () => Fiber.getCurrent()!.getRef(currentProcess)! // each call runs at a node
 
 /** A step that writes too many rows may crash before its handler ends. */
 export const hasFailed = ({ mishap, outcome }: Step): boolean =>

@@ -53,7 +53,7 @@ export class Clients {
     const plan = plans.draw(actor, "ask", 2)
     if (kind < 62 && allows("keys")) return this.keyed(plan)
     return this.anywhere(
-      Effect.zipRight(this.call(plan), kind % 4 === 0 ? Effect.asVoid(plans.read(actor)) : Effect.void)
+      Effect.andThen(this.call(plan), kind % 4 === 0 ? Effect.asVoid(plans.read(actor)) : Effect.void)
     )
   }
 
@@ -98,7 +98,7 @@ export class Clients {
     this.keys.set(plan.actor, number)
     const [copies, repetitions] = [draws.pick([1, 1, 2, 3]), draws.pick([0, 1, 1, 2])]
     used("keys")
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (copies > 1) count("shared key")
       yield* together(Array.from({ length: copies }, () => this.anywhere(this.call(plan, key))))
       for (let i = 0; i < repetitions; i++) {
@@ -113,7 +113,7 @@ export class Clients {
   }
 
   /** Follows the events of some actors, and moves to another node when its own ends. */
-  readonly subscribe: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
+  readonly subscribe: Effect.Effect<void, never, Scope.Scope> = Effect.gen({ self: this }, function*() {
     const { cells: { plans }, stage: { draws, setting: { tempo } } } = this
     for (let left = draws.between(2, 5); left > 0; left--) {
       const subscriber: Subscriber = { actor: draws.pick(plans.actors.slice(0, 2)), last: 0 }
@@ -148,7 +148,7 @@ export class Clients {
           (one) => Effect.suspend(() => (onEvent(one), pause === 0 || isHealed() ? Effect.void : Effect.sleep(pause)))
         )
       ),
-      Effect.catchAll((error) => Effect.sync(() => error._tag === "EventsLost" && this.skip(subscriber, error)))
+      Effect.catch((error) => Effect.sync(() => error._tag === "EventsLost" && this.skip(subscriber, error)))
     )
   }
 
@@ -173,7 +173,7 @@ export class Clients {
   }
 
   /** Removes the dead letters of the well-behaved actors. Most are sent again, by two calls at once. */
-  readonly tidy: Effect.Effect<unknown> = this.anywhere(Effect.gen(this, function*() {
+  readonly tidy: Effect.Effect<unknown> = this.anywhere(Effect.gen({ self: this }, function*() {
     const deadLetters = yield* Effect.orElseSucceed(Stream.runCollect(DurableActors.deadLetters), () => [])
     const own = [...deadLetters].filter(({ type }) => type !== "Rogue" && type !== "Guest")
     yield* together(own.map((letter) => this.remove(letter)))

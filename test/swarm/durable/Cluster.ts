@@ -13,6 +13,7 @@ import type { Process } from "../../../src/lab/testing/internal/Process.js"
 import * as Nodes from "../../../src/lab/testing/Nodes.js"
 import type { Network } from "../../../src/network/Network.js"
 import type { Storage } from "../../../src/storage/Storage.js"
+import * as OldLogger from "../../old/Logger.js"
 import type { Stage } from "./Setting.js"
 import { Stubborn } from "./Stubborn.js"
 
@@ -64,12 +65,15 @@ export class Cluster {
     const { beginning, callers, hosts, remote } = this.stage.setting
     const replicas = hosts.filter((host) => !remote.includes(host))
     return Effect.forEach([...hosts, ...callers], (name) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const blank = yield* this.network.start(name, Layer.empty)
         const layer = Layer.suspend(() => {
           const process = machineOf(blank).process! // it builds this layer
           const own = remote.includes(name) ? ActorStore.layerRemote({ node: name, replicas }) : store.layer(process)
-          return actorsOf(process).pipe(Layer.provide(own), Layer.provide(Logger.add(this.loggerOf(name))))
+          return actorsOf(process).pipe(
+            Layer.provide(own),
+            Layer.provide(Logger.layer([this.loggerOf(name)], { mergeWithExisting: true }))
+          )
         })
         yield* blank.skew({ offsetMillis: beginning })
         this.nodes.set(name, yield* blank.restart({ layer }))
@@ -77,8 +81,8 @@ export class Cluster {
   }
 
   private loggerOf(node: string): Logger.Logger<unknown, void> {
-    return Logger.make(({ cause, logLevel, message }) => {
-      const text = [message, ...Cause.isEmpty(cause) ? [] : [Cause.squash(cause)]].join(": ")
+    return OldLogger.make(({ cause, logLevel, message }) => {
+      const text = [message, ...(cause.reasons.length === 0) ? [] : [Cause.squash(cause)]].join(": ")
       this.stage.tell(`${node} logs ${logLevel.label}: ${text}`)
       this.stubborn.onLog(node, text)
       this.onLog?.(text)
@@ -111,8 +115,8 @@ export class Cluster {
 
   /** Runs an effect at a node. Returns `None` if the node is down, or ends first. */
   at<A>(name: string, effect: Effect.Effect<A, never, DurableActors>): Effect.Effect<Option.Option<A>> {
-    return Effect.catchAllCause(Effect.asSome(this.nodes.get(name)!.run(effect)), (cause) => {
-      if (Cause.isDie(cause)) this.stage.violation("no defect", `at ${name}: ${Cause.pretty(cause)}`)
+    return Effect.catchCause(Effect.asSome(this.nodes.get(name)!.run(effect)), (cause) => {
+      if (Cause.hasDies(cause)) this.stage.violation("no defect", `at ${name}: ${Cause.pretty(cause)}`)
       return Effect.succeedNone
     })
   }

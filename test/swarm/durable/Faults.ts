@@ -43,7 +43,7 @@ export class Faults {
     // the nemesis gives a stop one minute, whatever the tempo, and running work may use all of `handoverTimeout`
     const isStopSlow = isLong || options.handoverTimeout >= minute
     const faults = ofNemesis.filter((fault) => allows(fault) && !(isStopSlow && fault === "stop"))
-    return Effect.scoped(Effect.gen(this, function*() {
+    return Effect.scoped(Effect.gen({ self: this }, function*() {
       if (allows("clock jumps")) yield* this.sometime(duration, this.jump)
       if (allows("full store") && draws.chance(0.5)) yield* this.sometime(duration, this.fill)
       if (this.lateMillis > 0) yield* this.straggle
@@ -86,7 +86,7 @@ export class Faults {
     return Effect.acquireRelease(set(this.stage.draws.pick([0.05, 0.2])), () => set(0))
   })
 
-  private readonly jump = Effect.gen(this, function*() {
+  private readonly jump = Effect.gen({ self: this }, function*() {
     const { count, draws, setting: { beginning, hosts, tempo }, used } = this.stage
     const name = draws.pick(hosts)
     const node = this.cluster.nodes.get(name)!
@@ -107,7 +107,7 @@ export class Faults {
     yield* Effect.sleep(millis)
   })
 
-  private readonly fill = Effect.gen(this, function*() {
+  private readonly fill = Effect.gen({ self: this }, function*() {
     const { draws, setting: { tempo }, tell, used } = this.stage
     const limit = (bytes: number | undefined) =>
       Effect.sync(() => {

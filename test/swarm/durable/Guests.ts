@@ -46,7 +46,7 @@ export class Guests {
   constructor(private readonly stage: Stage, private readonly store: SharedStore) {}
 
   /** Fills a new actor, and returns its id. */
-  readonly arrive = Effect.gen(this, function*() {
+  readonly arrive = Effect.gen({ self: this }, function*() {
     const { draws, setting: { tempo } } = this.stage
     const id = `guest-${this.ids.length}`
     this.ids.push(id)

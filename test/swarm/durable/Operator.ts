@@ -97,7 +97,7 @@ export class Operator {
   }
 
   /** Ends what the faults have left unfinished, and performs a task until it has its answers. */
-  readonly settle: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly settle: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { guests, stage: { draws, eventually }, store } = this
     const [law, resume] = ["an operator is answered", obstacleOf(this.anywhere("resume all", resumeAll(store)))]
     const writes = Effect.sync(() => store.lateWrites > 0 ? "a write is on its way" : undefined)
@@ -175,9 +175,9 @@ export class Operator {
 
   private look() {
     const unused = this.call("describe", (calls) => calls.describe({ type: "Guest", id: "nobody" }))
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const overview = yield* this.call("overview", (calls) => calls.overview())
-      const { activity, problems } = yield* Effect.zipRight(unused, unused)
+      const { activity, problems } = yield* Effect.andThen(unused, unused)
       if (activity !== null && activity.status !== "asleep") {
         this.stage.violation("looking wakes nobody", `an actor without messages is ${activity.status}`)
       }
@@ -197,7 +197,7 @@ export class Operator {
       return plan
     }
     const latest = () => history.steps.findLast(({ plan }) => plan.actor === actor && plan.stamps)
-    const interruption = Effect.gen(this, function*() {
+    const interruption = Effect.gen({ self: this }, function*() {
       for (let i = 0; i < 20 && latest()?.outcome !== "running"; i++) yield* Effect.sleep(tempo >> 2)
       const running = latest()
       const step = (yield* this.describe(actor)).activity?.step
@@ -222,7 +222,7 @@ export class Operator {
   private pause(actor: string) {
     const { paused, resumptions, stage: { draws, setting: { tempo } } } = this
     const add = (count: number) => resumptions.set(actor, (resumptions.get(actor) ?? 0) + count).get(actor)
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (draws.chance(0.5)) yield* this.giveWork(actor)
       const isAlone = add(1) === 1
       yield* this.call(`pause ${actor}`, (calls) => calls.pause(addressOf(actor)))
@@ -238,7 +238,7 @@ export class Operator {
 
   private edit(actor: string) {
     const { cells: { calls, history, plans }, stage: { count, draws } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { last, revision } = yield* this.describe(actor)
       // all incarnations begin with the same revision
       if (last === 0) return
@@ -272,7 +272,7 @@ export class Operator {
   /** Discards a job or a send, or ends the delay of a job. */
   private discard(actor: string) {
     const { cells: { history, plans }, stage: { count, draws } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* this.giveWork(actor)
       const { incoming, jobs, sends } = yield* this.describe(actor)
       const [item] = draws.shuffled(draws.chance(0.5) ? jobs.items : [...sends.items, ...incoming.items])

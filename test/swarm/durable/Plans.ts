@@ -178,7 +178,9 @@ export class Plans {
           onSuccess: () => violation("a step owns its effects", `a fiber of step ${step.id} has published an event`),
           onFailure: () => {}
         })
-        return Effect.asVoid(Effect.forkScoped(Effect.delay(Effect.when(publish, () => now() > step.endedAt), millis)))
+        return Effect.asVoid(
+          Effect.forkScoped(Effect.delay(Effect.when(publish, Effect.sync(() => now() > step.endedAt)), millis))
+        )
       }
     }
   }

@@ -33,7 +33,7 @@ export class Probes {
 
   private probe(round: number, since: number, bound: number, expiresAfter: number): Effect.Effect<string | undefined> {
     const { clients, cells: { calls, history, plans }, stage: { now } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const plan = this.planOf(round)
       const error = yield* clients.anywhere(calls.make(plan))
       if (Option.isNone(error)) return undefined

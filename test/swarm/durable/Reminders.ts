@@ -67,8 +67,8 @@ const nextNight = (now: number): number => {
 
 /** By their periods. The daily one names a time that one night of the year lacks, and another has twice. */
 const crons = new Map([
-  [1_000, Cron.unsafeParse("* * * * * *")],
-  [5_000, Cron.unsafeParse("*/5 * * * * *")],
-  [hour, Cron.unsafeParse("0 * * * *")],
-  [day, Cron.unsafeParse("30 2 * * *", "Europe/Berlin")]
+  [1_000, Cron.parseUnsafe("* * * * * *")],
+  [5_000, Cron.parseUnsafe("*/5 * * * * *")],
+  [hour, Cron.parseUnsafe("0 * * * *")],
+  [day, Cron.parseUnsafe("30 2 * * *", "Europe/Berlin")]
 ])

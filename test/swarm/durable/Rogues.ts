@@ -1,5 +1,6 @@
 /** The actors that abuse their hosts. They compute, hang, flood, wait for a silent service, or end their process. */
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import * as Schema from "effect/Schema"
 import * as Actor from "../../../src/actor/Actor.js"
 import * as DurableActor from "../../../src/durable/actors/DurableActor.js"
@@ -10,13 +11,13 @@ import type { Stage } from "./Setting.js"
 const deeds = ["count", "compute", "hang", "poison"] as const
 const ways = ["send", "reminder", "job"] as const
 
-const deed = { deed: Schema.Literal(...deeds) }
+const deed = { deed: Schema.Literals(deeds) }
 
 class Deed extends Actor.Message("Deed", deed) {}
 class Errand extends Actor.Message("Errand", deed) {}
 /** Starts a deed many times. Sends go to the rogue `to`. */
 export class Spread extends Actor.Request("Spread", {
-  payload: { ...deed, way: Schema.Literal(...ways), to: Schema.String, first: Schema.Int, times: Schema.Int },
+  payload: { ...deed, way: Schema.Literals(ways), to: Schema.String, first: Schema.Int, times: Schema.Int },
   success: Schema.Void
 }) {}
 export class Compute extends Actor.Request("Compute", { success: Schema.Void }) {}
@@ -39,7 +40,7 @@ export class Rogues {
   /** The number of processes that the poison has ended or blocked. */
   deaths = 0
   /** Until then handlers hang, services are silent, and poison works. */
-  private readonly ended = Effect.unsafeMakeLatch()
+  private readonly ended = Latch.makeUnsafe()
   private isOver = false
   private readonly blocks: boolean
 
@@ -78,7 +79,7 @@ export class Rogues {
       Chase: (total, { hop, size }) =>
         DurableActor.ref(Rogue, `ring ${(hop + 1) % size}`).pipe(
           Effect.flatMap(DurableActor.ask(new Chase({ size, hop: hop + 1 }))),
-          Effect.catchAll((error) => Effect.succeed(error._tag === "StepFailed" ? error.message : error.reason)),
+          Effect.catch((error) => Effect.succeed(error._tag === "StepFailed" ? error.message : error.reason)),
           Effect.map((reason) => Actor.reply(reason, total))
         ),
       Total: (total) => Actor.reply(total, total)

@@ -75,9 +75,9 @@ export class SharedStore {
   /** The store as one process reaches it. */
   layer(process: Process): Layer.Layer<ActorStore, unknown, Network> {
     const { allows, now, setting: { maxCommitBytes, partitions, remote }, violation } = this.stage
-    return Layer.scoped(
+    return Layer.effect(
       ActorStore,
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const own = { node: NodeId.make(process.name), network: yield* Network, partitions, maxCommitBytes }
         const limit = allows("full store") ? maxBytes : undefined
         const made = yield* makeMemory({ ...own, maxBytes: limit, maxCommitBytes: 2 * maxBytes })
@@ -126,7 +126,7 @@ export class SharedStore {
                 if (expulsion?.isEarly === false) expulsion.run()
               }))
             if (expulsion?.isEarly === false) {
-              return Effect.zipRight(answer, Effect.delay(broken, this.stage.setting.tempo))
+              return Effect.andThen(answer, Effect.delay(broken, this.stage.setting.tempo))
             }
             return Effect.tap(answer, (verdicts) => {
               for (const [i, { partition }] of batches.entries()) {
@@ -137,7 +137,7 @@ export class SharedStore {
           get: (keys) => this.call(process, "read", () => readable.get(keys)),
           scan: scanOf(readable),
           snapshot: (level) =>
-            Effect.zipRight(
+            Effect.andThen(
               this.call(process, "read", () => Effect.void),
               Effect.map(memory.snapshot(level), (snapshot) => ({ ...snapshot, scan: scanOf(snapshot) }))
             )
@@ -181,7 +181,7 @@ export class SharedStore {
     request: () => Effect.Effect<A, ActorStoreError>
   ) {
     const { after, count, draws, isHealed, setting: { tempo } } = this.stage
-    return Effect.async<A, ActorStoreError>((resume) => {
+    return Effect.callback<A, ActorStoreError>((resume) => {
       const [ofRequest, ofReply] = (kind === "coordinate" ? undefined : this.lag?.(kind)) ?? [0, 0]
       const reply = (exit: Exit.Exit<A, ActorStoreError>) =>
         after(this.delay() + ofReply, () => process.enter(() => resume(exit)))
@@ -218,7 +218,7 @@ export class SharedStore {
 
   /** Gives the nodes that start from now on a new store, which `fill` fills. */
   replace<E>(fill: Effect.Effect<void, E, ActorStore>): Effect.Effect<void, E | ActorStoreError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const memory = this.adopt(yield* makeMemory(this.memory!)) // a node has started
       yield* Effect.provideService(fill, ActorStore, memory)
       this.limit(undefined)

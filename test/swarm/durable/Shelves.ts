@@ -131,7 +131,7 @@ export class Shelves {
   }
 
   /** Lets the releases serve that come before the mixed ones. */
-  readonly prepare: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly prepare: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     if (this.era === "arrays") yield* this.storeArrays
     if (this.era !== "plain") return
     yield* this.insist(archive, [])
@@ -145,7 +145,7 @@ export class Shelves {
   }
 
   /** Lets the first version store its arrays, and replaces it at all nodes. */
-  private readonly storeArrays: Effect.Effect<void> = Effect.gen(this, function*() {
+  private readonly storeArrays: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { ids, rows: { model } } = this
     const fill: Action = {
       text: "fill the array",
@@ -210,7 +210,7 @@ export class Shelves {
       )
     const length = kind < 30 ? draws.between(3, 8) : 1
     const asks = this.anywhere(() => Effect.as(together(Array.from({ length }, (_, i) => ask(i))), undefined))
-    return kind % 5 === 0 ? together([asks, query]) : kind % 5 === 1 ? Effect.zipRight(asks, query) : asks
+    return kind % 5 === 0 ? together([asks, query]) : kind % 5 === 1 ? Effect.andThen(asks, query) : asks
   }
 
   /** Quick steps share one row, so they seldom wait for the store. */
@@ -271,7 +271,7 @@ export class Shelves {
   }
 
   /** Call it when the load has ended and all sends have arrived. It writes to no actor, which would repair its entry. */
-  readonly settle: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly settle: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { index, reminders, rows, run: { design, history, losses }, stage: { allows, count, eventually } } = this
     const readAll = (...some: ReadonlyArray<Name>) =>
       together(

@@ -48,12 +48,12 @@ export class Siege {
       store
     } = this.scene
     if (abuse === "poison") return this.poison
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const [before, warning] = [store.epochs.join(), cluster.expectWarning(Rogue.name)]
       const probing = probes.run(`actors keep their rate beside: ${abuse}`)
       if (abuse === "overload") yield* together([this.overload, probing])
       else if (abuse === "cycle of asks") yield* together([this.cycle, probing])
-      else yield* Effect.zipRight(this.spread(plans[abuse]), probing)
+      else yield* Effect.andThen(this.spread(plans[abuse]), probing)
       if (abuse === "stuck send") yield* this.overtake
       if (abuse === "flood of sends" && this.accepted * sendBytes > maxOutboxBytes) {
         violation("limits hold", `${this.accepted} sends wait in ${maxOutboxBytes} bytes`)
@@ -79,7 +79,7 @@ export class Siege {
       this.resend,
       (isDone) => isDone ? obstacle : Effect.succeed("the dead letters of the rogue cannot be resent")
     )
-    return Effect.zipRight(this.rogues.end, eventually("an abuse ends", attempt))
+    return Effect.andThen(this.rogues.end, eventually("an abuse ends", attempt))
   })
 
   /** Sends many messages on the lane of the stuck one, to another actor. */
@@ -114,7 +114,7 @@ export class Siege {
   }
 
   /** At three times its capacity, an actor still gives 80 % of that capacity as answers. */
-  private readonly overload: Effect.Effect<void> = Effect.gen(this, function*() {
+  private readonly overload: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { rogues: { costMillis }, scene: { clients, stage: { setting: { tempo }, violation } } } = this
     const capacity = 100
     let answers = 0
@@ -128,12 +128,12 @@ export class Siege {
     if (answers < 0.8 * capacity) violation("overload is refused early", `${answers} of ${capacity} possible answers`)
   })
 
-  private readonly cycle: Effect.Effect<void> = Effect.gen(this, function*() {
+  private readonly cycle: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { clients, probes: { bound }, stage: { draws, now, violation } } = this.scene
     const [size, since] = [draws.between(2, 4), now()]
     const chase = Effect.flatMap(DurableActor.ref(Rogue, "ring 0"), DurableActor.ask(new Chase({ size, hop: 0 })))
     const end = Option.getOrUndefined(
-      yield* clients.anywhere(Effect.catchAll(chase, ({ _tag }) => Effect.succeed(_tag)))
+      yield* clients.anywhere(Effect.catch(chase, ({ _tag }) => Effect.succeed(_tag)))
     )
     if (end !== "Deadlock" || now() - since > bound) {
       violation("a cycle of asks fails at once", `${end} after ${now() - since} ms`)
@@ -141,7 +141,7 @@ export class Siege {
   })
 
   /** Stores one message that ends its host, among innocent ones. */
-  private readonly poison: Effect.Effect<void> = Effect.gen(this, function*() {
+  private readonly poison: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { rogues, scene: { clients, stage: { draws, eventually, setting: { tempo }, violation } } } = this
     const way = draws.pick(["send", "reminder", "job"])
     const obstacle = Effect.map(this.deadLetters, (deadLetters = []) => {
@@ -154,7 +154,7 @@ export class Siege {
     })
     yield* together([
       clients.load(20, 20 * tempo),
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         yield* Effect.sleep(2 * tempo)
         yield* together([
           this.spread({ deed: "poison", way, messages: 1 }),

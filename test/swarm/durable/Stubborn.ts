@@ -1,7 +1,7 @@
 /** The handlers that ignore an interruption. Nothing can end them, so a node that has logged this may leave them behind. */
-import * as Fibers from "../../../src/edition/Fibers.js"
+import * as Fiber from "effect/Fiber"
 
-type AnyFiber = NonNullable<ReturnType<typeof Fibers.current>>
+type AnyFiber = NonNullable<ReturnType<typeof Fiber.getCurrent>>
 
 export class Stubborn {
   private readonly fibers = new Map<string, ReadonlyArray<AnyFiber>>()
@@ -9,7 +9,7 @@ export class Stubborn {
 
   /** Called in the fiber of such a handler. */
   enter(node: string): void {
-    this.fibers.set(node, [...this.fibers.get(node) ?? [], Fibers.current()!])
+    this.fibers.set(node, [...this.fibers.get(node) ?? [], Fiber.getCurrent()!])
   }
 
   onLog(node: string, text: string): void {
@@ -23,6 +23,7 @@ export class Stubborn {
 
   /** Whether they are all of the fibers that a node has left. */
   explain(node: string, left: number): boolean {
-    return this.warned.has(node) && this.fibers.get(node)?.filter((one) => Fibers.poll(one) === null).length === left
+    return this.warned.has(node) &&
+      this.fibers.get(node)?.filter((one) => one.pollUnsafe() === undefined).length === left
   }
 }

@@ -10,10 +10,11 @@
  * ```
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as DurableActors from "../../../src/durable/actors/DurableActors.js"
-import * as Fibers from "../../../src/edition/Fibers.js"
+import { interrupt } from "../../../src/fibers/resumption.js"
 import type { Draws } from "../Draws.js"
 import type { Observations } from "../Observations.js"
 import { together } from "../workloads/callers.js"
@@ -218,12 +219,12 @@ class Trial {
     })
   })
 
-  private readonly subscribe = Effect.gen(this, function*() {
-    const fiber = yield* Effect.forkScoped(Effect.scoped(Effect.zipRight(this.clients.subscribe, Effect.never)))
-    this.unsubscribe = () => Fibers.interrupt(fiber)
+  private readonly subscribe = Effect.gen({ self: this }, function*() {
+    const fiber = yield* Effect.forkScoped(Effect.scoped(Effect.andThen(this.clients.subscribe, Effect.never)))
+    this.unsubscribe = () => interrupt(fiber)
   })
 
-  private readonly storm = Effect.gen(this, function*() {
+  private readonly storm = Effect.gen({ self: this }, function*() {
     const {
       clients,
       faults,
@@ -250,15 +251,15 @@ class Trial {
     this.healing.at = now()
     faults.heal()
     tell("the faults have ended")
-    Fibers.interrupt(tidying)
+    interrupt(tidying)
     yield* Effect.sleep(faults.lateMillis)
-    yield* eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
+    yield* eventually("calls end", Effect.as(Fiber.await(load), undefined))
     yield* eventually("all nodes become ready", this.unreadiness)
     if (operator) yield* operator.settle
     if (site) yield* site.settle
   })
 
-  private readonly unreadiness = Effect.gen(this, function*() {
+  private readonly unreadiness = Effect.gen({ self: this }, function*() {
     for (const name of this.cluster.names) {
       const health = Option.getOrUndefined(yield* this.cluster.at(name, DurableActors.health))
       if (health?.isReady !== true) return `${name}: ${health?.problems.join("; ") ?? "it has no process"}`
@@ -276,14 +277,14 @@ class Trial {
     })
     // a host that is alone keeps a false time for a minute
     const doubt = Effect.suspend(() => Effect.sleep(this.faults.hasMisled ? 1.1 * minute : 0))
-    return Effect.map(Effect.zipRight(doubt, eventually("partitions come to rest", movement)), () => {
+    return Effect.map(Effect.andThen(doubt, eventually("partitions come to rest", movement)), () => {
       used(next)
       tell(`the cluster is calm, and now has: ${next}`)
     })
   }
 
   /** Reads all actors, which proves their steps. Returns the replay, or why an actor could not be read. */
-  private readonly replay: Effect.Effect<Replay | string> = Effect.gen(this, function*() {
+  private readonly replay: Effect.Effect<Replay | string> = Effect.gen({ self: this }, function*() {
     const { plans } = this.cells
     for (const actor of plans.everyActor) {
       const error = Option.getOrElse(yield* this.clients.anywhere(plans.read(actor)), () => "its caller has ended")
@@ -296,7 +297,7 @@ class Trial {
   private until(find: (replay: Replay) => Iterable<Finding>): Effect.Effect<void> {
     const { eventually } = this.stage
     let property = "actors answer"
-    const obstacle = Effect.map(Effect.zipRight(this.clients.tidy, this.replay), (replay) => {
+    const obstacle = Effect.map(Effect.andThen(this.clients.tidy, this.replay), (replay) => {
       const [finding] = typeof replay === "string" ? [["actors answer", replay] as const] : find(replay)
       property = finding?.[0] ?? property
       return finding?.[1]
@@ -322,7 +323,7 @@ class Trial {
     const cancel = (actor: string) =>
       Effect.suspend(() => clients.anywhere(calls.make(plans.cancelling(actor))))
         .pipe(Effect.map(Option.getOrElse(() => "its caller has ended")))
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (stage.setting.isLong) {
         yield* this.subscribe
         yield* Effect.sleep(minute)

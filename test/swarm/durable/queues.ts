@@ -6,10 +6,10 @@
  * - No attempt at an item succeeds twice.
  * - Each accepted item succeeds, and the queue then counts no unfinished one.
  */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as DurableActors from "../../../src/durable/actors/DurableActors.js"
@@ -49,7 +49,7 @@ class Trial implements Load {
       ? DurableActors.layerCaller(types, options)
       : DurableActors.layer(types, options)
     const workers = Array.from({ length: draws.between(1, 3) }, () => Effect.forkScoped(this.worker(process)))
-    return Layer.provideMerge(Layer.scopedDiscard(Effect.all(workers)), node)
+    return Layer.provideMerge(Layer.effectDiscard(Effect.all(workers)), node)
   }
 
   private worker(process: Process) {
@@ -57,7 +57,7 @@ class Trial implements Load {
     const rest = Effect.suspend(() => draws.chance(0.03) ? Effect.sleep(draws.size(1, tempo)) : Effect.void)
     return Effect.flatMap(items, (queue) => {
       const take = queue.take((item, { attempts, id }) => Effect.suspend(() => this.work(process, item, id, attempts)))
-      return Effect.forever(Effect.zipRight(Effect.ignore(take), rest))
+      return Effect.forever(Effect.andThen(Effect.ignore(take), rest))
     })
   }
 
@@ -81,7 +81,7 @@ class Trial implements Load {
     const { draws, setting: { tempo } } = this.stage
     const next = () => this.offers > 0 && draws.chance(0.2) ? draws.between(0, this.offers - 1) : this.offers++
     const offers = Array.from({ length: draws.between(4, 60) }, () => this.offer(next()))
-    return Effect.zipRight(together(offers), Effect.sleep(draws.between(2 * tempo, 12 * tempo)))
+    return Effect.andThen(together(offers), Effect.sleep(draws.between(2 * tempo, 12 * tempo)))
   }
 
   private offer(item: number): Effect.Effect<unknown> {

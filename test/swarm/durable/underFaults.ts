@@ -1,7 +1,7 @@
 /** Runs a load on up to three hosts that restart, under the faults of machines, links and the store. It judges after they heal. */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
-import * as Fibers from "../../../src/edition/Fibers.js"
 import type { Draws } from "../Draws.js"
 import type { Observations } from "../Observations.js"
 import { together } from "../workloads/callers.js"
@@ -64,7 +64,7 @@ export const underFaults = (
 
     const duration = tempo * own.between(20, 50)
     const untilHealed = (step: () => Effect.Effect<unknown>): Effect.Effect<void> =>
-      Effect.suspend(() => stage.isHealed() ? Effect.void : Effect.zipRight(step(), untilHealed(step)))
+      Effect.suspend(() => stage.isHealed() ? Effect.void : Effect.andThen(step(), untilHealed(step)))
     const steps = [...trial.clients(duration), () => restart(cluster, stage)]
     const load = yield* Effect.forkScoped(together(steps.map(untilHealed)))
     yield* faults.inject(duration)
@@ -72,7 +72,7 @@ export const underFaults = (
     faults.heal()
     observations.tell("the faults have ended")
     yield* Effect.sleep(faults.lateMillis)
-    yield* stageOf("end").eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
+    yield* stageOf("end").eventually("calls end", Effect.as(Fiber.await(load), undefined))
     yield* trial.finish
   })
 

@@ -18,6 +18,7 @@ import {
   LogRefused,
   LogUnavailable
 } from "../../../src/services/consensus/SharedLogError.js"
+import * as OldStream from "../../old/Stream.js"
 import type { Run } from "../Workload.js"
 
 export const rareEvents = [
@@ -56,7 +57,7 @@ export class LogEngine {
   static make(run: Run): Effect.Effect<LogEngine, never, Scope.Scope> {
     return Effect.gen(function*() {
       const work = yield* Queue.unbounded<Effect.Effect<unknown>>()
-      yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(work), Effect.fork)))
+      yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(work), Effect.forkChild)))
       return new LogEngine(run, work)
     })
   }
@@ -156,7 +157,7 @@ export class LogEngine {
           return Effect.tap(log.append(entries), () => this.countCopies(node, name, entries))
         }
         const late = Effect.tap(log.append(entries), () => count("log: an append arrives after its client gave up"))
-        Queue.unsafeOffer(this.work, Effect.ignore(Effect.delay(late, draws.size(1, 8 * this.run.configuration.tempo))))
+        Queue.offerUnsafe(this.work, Effect.ignore(Effect.delay(late, draws.size(1, 8 * this.run.configuration.tempo))))
         return Effect.delay(new LogOutcomeUnknown({ engine, detail: "a proxy has closed the connection" }), 1)
       })
     const read: Log["read"] = (after, limit) =>
@@ -177,7 +178,7 @@ export class LogEngine {
         this.guard(node, "read", read(after, limit)).pipe(
           Effect.tapErrorTag("LogCompacted", () => Effect.sync(() => count("log: a reader needs compacted entries")))
         ),
-      news: Stream.mapConcatChunk(
+      news: OldStream.mapConcatChunk(
         log.news,
         (position) => this.losesNews ? Chunk.take(Chunk.make(position, 1), draws.between(0, 2)) : Chunk.of(position)
       )
@@ -190,7 +191,7 @@ export class LogEngine {
     return {
       campaign: (candidate) =>
         Effect.sync(() => refused.delete(log.name)).pipe(
-          Effect.zipRight(this.guard(node, "campaign", log.campaign(candidate))),
+          Effect.andThen(this.guard(node, "campaign", log.campaign(candidate))),
           Effect.tapErrorTag("LogRefused", () => Effect.sync(() => refused.add(log.name))),
           Effect.catchTag("LogUnavailable", () => log.campaign(candidate)),
           Effect.map(({ lost, term }) => ({
@@ -240,7 +241,7 @@ export class LogEngine {
     const allowed = [...faults, "log refusal", "log refusal"].filter((fault): fault is Fault => allows(fault))
     if (allowed.length === 0) return Effect.void
     return Effect.forever(
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         yield* Effect.sleep(draws.size(tempo / 5, 5 * tempo))
         const [fault, node] = [draws.pick(allowed), draws.pick(this.run.members())]
         used(fault)
@@ -255,7 +256,7 @@ export class LogEngine {
 
   private begin(fault: Fault, node: string): Effect.Effect<unknown> {
     const { memory, run: { draws, members } } = this
-    const cut = (one: string) => Effect.zipRight(memory.cut(one), memory.cut(leaseOf(one)))
+    const cut = (one: string) => Effect.andThen(memory.cut(one), memory.cut(leaseOf(one)))
     if (fault === "log pause" || fault === "log losses") this.stalledUntil = Number.POSITIVE_INFINITY
     switch (fault) {
       case "log outage":

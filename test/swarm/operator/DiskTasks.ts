@@ -13,7 +13,7 @@ export class DiskTasks {
   /** A disk is lost only while all members vote, and the next one only after this member has been admitted again. */
   loseDisk(disk: "blank" | "damaged"): Effect.Effect<void> {
     const { deployment, run } = this.context
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* this.context.allHealthy
       const node = this.context.damaged ?? this.context.anyMember()
       const host = deployment.hostOf(node)
@@ -34,7 +34,7 @@ export class DiskTasks {
   goBack(): Effect.Effect<void> {
     const { deployment, run } = this.context
     const { configuration: { state, tempo }, draws } = run
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { members } = deployment
       yield* this.context.allHealthy
       const host = deployment.hostOf(this.context.anyMember())
@@ -70,7 +70,7 @@ export class DiskTasks {
   /** Starts a member with the other kind of store, on its disk or a blank one, and corrects that later. */
   misconfigure(): Effect.Effect<void> {
     const { deployment, run } = this.context
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* this.context.allHealthy
       const [node, disk] = [this.context.anyMember(), run.draws.pick(["same", "blank"])]
       const host = deployment.hostOf(node)

@@ -38,7 +38,7 @@ export class MemberTasks {
 
   private perform(task: "added" | "removed" | "replaced", member: string): Effect.Effect<void> {
     const { deployment, run } = this.context
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { members } = deployment
       const leaving = task === "added" ? undefined : deployment.hostOf(member)
       const isKnown = (node: string) => node !== member && knownNames(run).includes(node)
@@ -90,7 +90,7 @@ export class MemberTasks {
         ? [[[], removal]]
         : [[[voter, ...removal], []], [[voter], removal], [[{ _tag: "AddLearner", id, promote: true }], removal]]
     )
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (before.length === 0) run.used("joining by itself")
       yield* this.change(before)
       yield* this.context.until("a new member", health(deployment, id))
@@ -106,7 +106,7 @@ export class MemberTasks {
       : run.configuration.foundation === "raft" // a node has no setting for that
     const joins = asks ? "by itself" as const : true
     const start = { node: deployment.newName(), nodes: deployment.members, joins, cluster }
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const isTried = run.allows("foreign history") && !this.context.hasRestored &&
         run.draws.chance(0.5)
       if (!isTried) return yield* deployment.add(start, { restoredAt })
@@ -134,7 +134,7 @@ export class MemberTasks {
         if (role === "stopped") run.count("foreign node stopped")
         return undefined
       }))
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       run.used("foreign history")
       yield* this.context.until("a node that runs alone", health(deployment, id))
       // the members cannot ask a node that they do not reach
@@ -152,14 +152,14 @@ export class MemberTasks {
         isDecided = Option.exists(reasons, (all) => all.every((one) => one === undefined || one === "ForeignData"))
         if (Option.exists(reasons, (all) => all.includes("ForeignData"))) run.count("foreign node refused")
       }
-      yield* Effect.repeatN(Effect.delay(look, run.configuration.tempo), 3)
+      yield* Effect.repeat(Effect.delay(look, run.configuration.tempo), { times: 3 })
     })
   }
 
   /** Asks for the removal of all members but two, of which one is stopped. The rest must still be a live majority. */
   changeRashly(): Effect.Effect<void> {
     const { deployment, run } = this.context
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const [stopped, asked, ...leaving] = run.draws.shuffled(deployment.members)
       yield* this.context.allHealthy
       run.used("rash changes")

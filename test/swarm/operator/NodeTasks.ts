@@ -24,7 +24,7 @@ export class NodeTasks {
   }
 
   /** Ends a change of the members. Only a restart tells it to nodes that run no machine. */
-  readonly completeChange: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly completeChange: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { deployment, run } = this.context
     this.configure(deployment.members)
     run.count("node: members changed")
@@ -33,7 +33,7 @@ export class NodeTasks {
   })
 
   /** Restarts the members one by one with a release that adds a machine, and waits until that machine has begun. */
-  readonly addMachine: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly addMachine: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { context, context: { deployment, run } } = this
     const { configuration: { tempo }, draws } = run
     if (!(yield* this.hasMachine)) return // only another machine can prove that the cluster exists
@@ -57,7 +57,7 @@ export class NodeTasks {
   })
 
   /** Whether the application replicates anything. Only a node that has started can tell. */
-  private readonly hasMachine: Effect.Effect<boolean> = Effect.gen(this, function*() {
+  private readonly hasMachine: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
     const { context } = this
     let count = 0
     const look = Effect.suspend(() =>

@@ -70,7 +70,7 @@ export class Operator {
   }
 
   /** Starts the first members and the guests. One member may come late. */
-  readonly begin: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly begin: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { allows, configuration: { nodes }, draws } = this.run
     const late = allows("late node") && nodes.length > 1 && draws.chance(0.3) ? draws.pick(nodes) : undefined
     for (const node of [...nodes, ...this.deployment.guests]) {
@@ -78,7 +78,7 @@ export class Operator {
     }
   })
 
-  readonly work: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly work: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { configuration: { tempo }, count, draws, isHealed, used } = this.run
     for (const host of [...this.deployment.hosts.values()].filter(({ isIdle }) => isIdle)) {
       yield* Effect.sleep(draws.size(tempo, 10 * tempo))
@@ -94,7 +94,7 @@ export class Operator {
   })
 
   /** Further tasks, after the clients have ended. No later command then hides what a task has left undone. */
-  readonly workWhileIdle: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly workWhileIdle: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { allows, configuration: { tempo }, draws, used } = this.run
     const deploy = this.addMachine() // other tasks may have taken all the time of the faults
     if (deploy !== undefined) yield* deploy
@@ -206,7 +206,7 @@ export class Operator {
 
   private upgrade(): Effect.Effect<void> {
     const { deployment, run } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       // the first members must begin with the same initial state
       yield* this.context.allHealthy
       const release = deployment.release = run.draws.between(deployment.release + 1, this.latestRelease)
@@ -233,7 +233,7 @@ export class Operator {
   private restore(): Effect.Effect<void> {
     const { deployment, plans: [plan], run } = this
     const { configuration: { tempo }, draws } = run
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (plan?.backUp === undefined || !knownNames(run).includes(deployment.nextName)) return
       const backup = Option.getOrUndefined(Option.flatten(yield* deployment.at(this.context.anyMember(), plan.backUp)))
       if (backup === undefined) return

@@ -14,7 +14,7 @@ export class TaskContext {
   constructor(readonly run: Run, readonly deployment: Deployment, readonly ground: Ground) {}
 
   until(step: string, attempt: Effect.Effect<string | undefined>): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (let found = yield* attempt; found !== undefined; found = yield* attempt) {
         this.obstacle = `${step}: ${found}`
         this.run.tell(`the operator waits for ${this.obstacle}`)

@@ -49,7 +49,7 @@ class Member implements Victim {
   readonly resume = Effect.sync(() => void this.child?.kill("SIGCONT"))
 
   private end(signal: NodeJS.Signals): Effect.Effect<void> {
-    return Effect.async((resume) => {
+    return Effect.callback((resume) => {
       const { child, exit } = this
       if (child === undefined || exit !== undefined) return resume(Effect.void)
       child.prependOnceListener("exit", () => {

@@ -1,7 +1,7 @@
 /** The clients and judges of the swarm's HTTP workload, against real processes that are killed, stopped and paused. */
-import { HttpClient } from "@effect/platform"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Console, Context, Effect, Fiber, Layer, Logger, LogLevel } from "effect"
+import { Console, Context, Effect, Fiber, Layer, References } from "effect"
+import { HttpClient } from "effect/http"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -76,7 +76,7 @@ const perform = (system: System, observations: Observations, draws: Draws, secon
       eventually: (property, obstacle) => observations.eventually(property, obstacle, liveness),
       onEvent: () => {},
       strike: () => {},
-      restart: () => Effect.dieMessage("the HTTP workload restarts no node")
+      restart: () => Effect.die(new Error("the HTTP workload restarts no node"))
     }
     const way = {
       http: Effect.map(Layer.build(NodeHttp.layer({ ca: loopback.cert })), Context.get(HttpClient.HttpClient)),
@@ -106,9 +106,12 @@ const trial = (name: string, options: Options) =>
       systems[name]!({ ...options, folder }),
       (system) => Effect.scoped(perform(system, observations, draws, options.seconds))
     ).pipe(
-      Effect.timeoutFail({ duration: 1_000 * options.seconds + 3 * liveness.boundMillis, onTimeout: () => "too slow" }),
+      Effect.timeoutOrElse({
+        duration: 1_000 * options.seconds + 3 * liveness.boundMillis,
+        orElse: () => Effect.fail("too slow")
+      }),
       Effect.scoped,
-      Effect.catchAllCause((cause) => Effect.sync(() => observations.violation("the run ends", String(cause))))
+      Effect.catchCause((cause) => Effect.sync(() => observations.violation("the run ends", String(cause))))
     )
     const { counts, violations } = observations
     const logs = violations.length > 0 ? folder : undefined
@@ -123,7 +126,7 @@ export const main = (options: Options): void => {
   const unknown = options.names.find((name) => !Object.hasOwn(systems, name))
   if (unknown !== undefined) throw new RangeError(`no system ${unknown}; there are ${Object.keys(systems).join(", ")}`)
   Effect.forEach(options.names.length > 0 ? options.names : Object.keys(systems), (name) => trial(name, options)).pipe(
-    Logger.withMinimumLogLevel(LogLevel.Error),
+    Effect.provideService(References.MinimumLogLevel, "Error"),
     NodeRuntime.runMain({
       teardown: (exit, onExit) => onExit(exit._tag === "Success" ? Number(process.exitCode ?? 0) : 1)
     })

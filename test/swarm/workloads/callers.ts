@@ -24,6 +24,6 @@ export const callers = <R>(
  */
 export const together = <E, R>(effects: ReadonlyArray<Effect.Effect<unknown, E, R>>): Effect.Effect<void, E, R> =>
   Effect.flatMap(
-    Effect.forEach(effects, Effect.fork),
+    Effect.forEach(effects, Effect.forkChild),
     (fibers) => Effect.forEach(fibers, (fiber) => Effect.flatten(fiber.await), { discard: true })
   )

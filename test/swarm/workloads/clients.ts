@@ -55,10 +55,10 @@ export const atEachStart = <S>(run: Run, at: At<S>, effect: Effect.Effect<unknow
     run.used("reads at a start")
     const started = yield* Queue.unbounded<string>()
     run.onEvent(({ kind, node }) =>
-      kind === "ready" && run.members().includes(node) && Queue.unsafeOffer(started, node)
+      kind === "ready" && run.members().includes(node) && Queue.offerUnsafe(started, node)
     )
     yield* Effect.forkScoped(
-      Effect.forever(Effect.flatMap(Queue.take(started), (node) => Effect.fork(at(node, effect))))
+      Effect.forever(Effect.flatMap(Queue.take(started), (node) => Effect.forkChild(at(node, effect))))
     )
   })
 
@@ -70,7 +70,7 @@ export const visiting = <S>(run: Run, at: At<S>, effect: () => Effect.Effect<voi
     const removal = Effect.repeat(Effect.sleep(2 * tempo), { while: () => members().includes(node) })
     return Effect.raceFirst(at(node, effect()), removal)
   })
-  return Effect.forever(Effect.zipRight(visit, Effect.sleep(tempo / 2)))
+  return Effect.forever(Effect.andThen(visit, Effect.sleep(tempo / 2)))
 }
 
 /** Reports the outcome of a command to the ledger. Returns the answer, if there is one. */

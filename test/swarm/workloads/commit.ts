@@ -20,7 +20,7 @@ import { callers, together } from "./callers.js"
 
 /** The stores that a node hosts. */
 class Stores
-  extends Context.Tag("synod/swarm/Stores")<Stores, ReadonlyArray<TransactionalStore.TransactionalStore>>()
+  extends Context.Service<Stores, ReadonlyArray<TransactionalStore.TransactionalStore>>()("synod/swarm/Stores")
 {}
 
 type Services = Stores | TwoPhaseCommit.TwoPhaseCommit
@@ -124,7 +124,7 @@ const layersOf = (
   const ofTwoPhases = kind === "replicated decisions" ? TwoPhaseCommit.layerReplicated : TwoPhaseCommit.layer
   return {
     layer: ({ node }) =>
-      Layer.unwrapScoped(Effect.gen(function*() {
+      Layer.unwrap(Effect.gen(function*() {
         const stores = [yield* TransactionalStore.make({ node, name: node })]
         for (const name of names.filter(isReplicated)) {
           stores.push(yield* TransactionalStore.makeReplicated({ node, name }))
@@ -136,7 +136,7 @@ const layersOf = (
         )
       })),
     layerOnNode: () =>
-      Layer.unwrapScoped(Effect.gen(function*() {
+      Layer.unwrap(Effect.gen(function*() {
         const stores = names.every(isReplicated)
           ? []
           : [yield* TransactionalStore.make({ name: yield* ClusterNode.name })]
@@ -168,7 +168,7 @@ class Bank {
   constructor(private readonly run: Run, private readonly stores: ReadonlyArray<string>) {}
 
   transfer(draws: Draws, coordinator: string): Effect.Effect<void, never, Services> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { run, transfers } = this
       const stores = draws.shuffled(this.stores).slice(0, draws.between(1, 3))
       // to enlist a node that the coordinator does not know as a member is a defect
@@ -223,11 +223,11 @@ class Bank {
       run.eventually(
         property,
         Effect.map(
-          at(node, Effect.catchAll(check, ({ message }) => Effect.succeed(`${node}: ${message}`))),
+          at(node, Effect.catch(check, ({ message }) => Effect.succeed(`${node}: ${message}`))),
           Option.getOrElse(() => `${node} is down`)
         )
       )
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (const node of run.members()) yield* holds("a new transaction commits", node, this.probe(node))
       for (const node of run.members()) yield* holds("every transaction ends", node, doubts(node))
       const contents = new Map<string, ReadonlyMap<string, number>>()

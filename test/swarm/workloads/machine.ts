@@ -1,5 +1,4 @@
 /** The machine of a user, with the slips of a user: commands that fail, and values that the caller changes. */
-import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -7,13 +6,14 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { OutcomeUnknown, ReadLevel, Unavailable } from "../../../src/services/consensus/ReplicatedStateMachine.js"
 import { ApplyFailed, Consensus, ResultUnreadable } from "../../../src/services/consensus/ReplicatedStateMachine.js"
+import * as OldCause from "../../old/Cause.js"
 import { brief, Ledger, type Model, type Session, textOf } from "../judges/Ledger.js"
 import type { Run, Workload } from "../Workload.js"
 import * as Clients from "./clients.js"
 import type { Account, Accounts, Command, Result } from "./machineReleases.js"
 import { founder, replicate } from "./machineReleases.js"
 
-class Bank extends Context.Tag("synod/swarm/Bank")<Bank, Accounts & { readonly release: number }>() {}
+class Bank extends Context.Service<Bank, Accounts & { readonly release: number }>()("synod/swarm/Bank") {}
 
 type State = ReadonlyMap<string, Account>
 
@@ -34,7 +34,7 @@ export const machine: Workload = {
       run.tell(`the accounts are in a ${container}`)
       return use({
         layer: ({ node, release }) =>
-          Layer.scoped(
+          Layer.effect(
             Bank,
             Effect.gen(function*() {
               const accounts = yield* replicate(yield* Consensus, {
@@ -129,7 +129,7 @@ class Client {
     const proposal = Effect.flatMap(
       Bank,
       ({ replica }) =>
-        !isCareless ? replica.propose(command) : Effect.async<Result, Unavailable | OutcomeUnknown>((resume) => {
+        !isCareless ? replica.propose(command) : Effect.callback<Result, Unavailable | OutcomeUnknown>((resume) => {
           replica.unsafePropose(command, resume)
           if (command._tag === "Add") command.notes.push("changed by the caller")
         })
@@ -155,7 +155,7 @@ class Client {
       Effect.matchCauseEffect({
         onSuccess: () => Effect.sync(() => run.violation("failing commands", `one that fails by its ${by} succeeds`)),
         onFailure: (cause) => {
-          const defect = Option.getOrUndefined(Cause.dieOption(cause))
+          const defect = Option.getOrUndefined(OldCause.dieOption(cause))
           if (!(defect instanceof (call === undefined ? ApplyFailed : ResultUnreadable))) {
             return Effect.ignore(Effect.failCause(cause))
           }

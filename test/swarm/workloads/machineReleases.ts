@@ -18,23 +18,29 @@ import * as DiskState from "../../../src/services/consensus/DiskState.js"
 import type { ConsensusService, Replica, StartError } from "../../../src/services/consensus/ReplicatedStateMachine.js"
 import { machine } from "../../../src/services/consensus/ReplicatedStateMachine.js"
 
-const { Int, Literal, String: Text, Struct, TaggedStruct, Union } = Schema
+const { Int, String: Text, TaggedStruct } = Schema
 
 const Notes = Schema.mutable(Schema.Array(Text))
 const named = { id: Int, key: Text }
-const FirstCommand = Union(
+const FirstCommand = Schema.Union([
   TaggedStruct("Add", { ...named, amount: Int, notes: Notes }),
   TaggedStruct("Remove", named),
-  TaggedStruct("Fail", { ...named, by: Literal("error", "result", "state", "filter", "in place") })
-)
-const Command = Union(...FirstCommand.members, TaggedStruct("Label", { ...named, label: Text }))
+  TaggedStruct("Fail", { ...named, by: Schema.Literals(["error", "result", "state", "filter", "in place"]) })
+])
+const Command = Schema.Union([...FirstCommand.members, TaggedStruct("Label", { ...named, label: Text })])
 export type Command = typeof Command.Type
 
 /** The account after the command. */
-const Result = Struct({ total: Int, notes: Notes })
+const Result = Schema.Struct({ total: Int, notes: Notes })
 export type Result = typeof Result.Type
 
-const later = { label: Schema.optional(Text), tier: Schema.optionalWith(Text, { default: () => "basic" }) }
+const later = {
+  label: Schema.optional(Text),
+  tier: Text.pipe(
+    Schema.withDecodingDefaultType(Effect.succeed("basic")),
+    Schema.withConstructorDefault(Effect.succeed("basic"))
+  )
+}
 
 export interface Account extends Result {
   readonly label?: string | undefined
@@ -42,13 +48,13 @@ export interface Account extends Result {
 
 /** How a release stores an account. */
 interface Form<V> {
-  readonly schema: Schema.Schema<V>
+  readonly schema: Schema.Codec<V>
   readonly write: (account: Account) => V
   readonly read: (stored: V) => Account
 }
 
 // the encoded side of a Schema does not matter here
-const formOf = <V, I>(schema: Schema.Schema<V, I>, write: Form<V>["write"], read: Form<V>["read"]) =>
+const formOf = <V, I>(schema: Schema.Codec<V, I>, write: Form<V>["write"], read: Form<V>["read"]) =>
   ({ schema, write, read }) as unknown as Form<unknown>
 
 const withTier = (tier: string, account: Account): Account => tier === "basic" ? account : { ...account, label: tier }
@@ -56,12 +62,12 @@ const withTier = (tier: string, account: Account): Account => tier === "basic" ?
 const forms = [
   formOf(Result, ({ notes, total }) => ({ total, notes }), (account) => account),
   formOf(
-    Struct({ ...Result.fields, ...later }),
+    Schema.Struct({ ...Result.fields, ...later }),
     (account) => ({ ...account, tier: "basic" }),
     ({ tier, ...account }) => withTier(tier, account)
   ),
   formOf(
-    Struct({ cents: Schema.BigInt, notes: Notes, ...later }),
+    Schema.Struct({ cents: Schema.BigIntFromString, notes: Notes, ...later }),
     ({ total, ...rest }) => ({ cents: 100n * BigInt(total), ...rest, tier: "basic" }),
     ({ cents, tier, ...rest }) => withTier(tier, { total: Number(cents) / 100, ...rest })
   )
@@ -88,15 +94,15 @@ const containers = {
     keys: (map) => Array.from(map, ([key]) => key)
   }),
   "hash map": ({ read, schema, write }: Form<unknown>): Container<HashMap.HashMap<string, unknown>> => ({
-    shape: Codec.fromSchema(Schema.HashMap({ key: Text, value: schema })),
+    shape: Codec.fromSchema(Schema.HashMap(Text, schema)),
     empty: HashMap.empty(),
-    get: (map, key) => HashMap.has(map, key) ? read(HashMap.unsafeGet(map, key)) : undefined,
+    get: (map, key) => HashMap.has(map, key) ? read(HashMap.getUnsafe(map, key)) : undefined,
     set: (map, key, account) =>
       account === undefined ? HashMap.remove(map, key) : HashMap.set(map, key, write(account)),
     keys: (map) => [...HashMap.keys(map)]
   }),
   "record": ({ read, schema, write }: Form<unknown>): Container<{ readonly [key: string]: unknown }> => ({
-    shape: Codec.fromSchema(Schema.Record({ key: Text, value: schema })),
+    shape: Codec.fromSchema(Schema.Record(Text, schema)),
     empty: {},
     get: (record, key) => key in record ? read(record[key]) : undefined,
     set: (record, key, account) => {

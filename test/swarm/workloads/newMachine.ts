@@ -23,7 +23,7 @@ import * as Clients from "./clients.js"
 type Counter = Replica<number, number, number>
 
 /** A node without the release has no replica. */
-class Added extends Context.Tag("synod/swarm/Added")<Added, { readonly replica: Counter | undefined }>() {}
+class Added extends Context.Service<Added, { readonly replica: Counter | undefined }>()("synod/swarm/Added") {}
 
 const events = {
   duringFaults: "new machine: it begins during the faults",
@@ -82,7 +82,7 @@ export const newMachine: Workload = {
       return use<Added>({
         layer: ({ hasNewMachine, node }) =>
           hasNewMachine === true
-            ? Layer.scoped(Added, Effect.map(replicate(node), (replica) => ({ replica })))
+            ? Layer.effect(Added, Effect.map(replicate(node), (replica) => ({ replica })))
             : Layer.succeed(Added, { replica: undefined }),
         clients: (at) =>
           Clients.runClients(run, at, [

@@ -169,7 +169,7 @@ export class StoreClient {
       }
       check([count, entries], (state) => [state.list(prefix).length, state.list(prefix)], revision)
       return undefined
-    }).pipe(Effect.catchAll(({ message }) => Effect.succeed(message)))
+    }).pipe(Effect.catch(({ message }) => Effect.succeed(message)))
   }
 
   /** Reads or writes the register, and records this for the judge of linearizability. */

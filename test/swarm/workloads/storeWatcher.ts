@@ -24,7 +24,7 @@ export class Watcher {
   }
 
   private readonly watch = (isCurrent: () => boolean) =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const { prefix, run } = this
       const store = yield* KeyValue
       const isResumed = this.revision !== undefined && this.revision > 0
@@ -41,7 +41,7 @@ export class Watcher {
         return run.isHealed() || run.draws.chance(0.9) ? Effect.void : Effect.sleep(run.configuration.tempo)
       })
       run.violation("watches", "a watch has ended without an error")
-    }).pipe(Effect.catchAll(({ _tag }) =>
+    }).pipe(Effect.catch(({ _tag }) =>
       Effect.sync(() => {
         if (_tag !== "Compacted" || !isCurrent()) return
         this.run.count("watch compacted")

@@ -4,8 +4,8 @@ import { ActorCheck } from "synod/lab"
 import { it } from "synod/testing"
 import { expect, test } from "tstyche"
 
-class Prices extends Context.Tag("Prices")<Prices, number>() {}
-class Mail extends Context.Tag("Mail")<Mail, string>() {}
+class Prices extends Context.Service<Prices, number>()("Prices") {}
+class Mail extends Context.Service<Mail, string>()("Mail") {}
 class Add extends Actor.Message("Add") {}
 const Cart = DurableActor.make("Cart", {
   messages: [Add],

@@ -10,9 +10,9 @@ import { expect, test } from "tstyche"
 class Add extends Actor.Request("Add", { success: Schema.Int, failure: Schema.String }) {}
 class Hidden extends Actor.Message("Hidden") {}
 class Mail extends Actor.Message("Mail", { text: Schema.String }) {}
-class Mailer extends Context.Tag("Mailer")<Mailer, string>() {}
-class Rates extends Context.Tag("Rates")<Rates, number>() {}
-class Fake extends Context.Tag("Fake")<Fake, number>() {}
+class Mailer extends Context.Service<Mailer, string>()("Mailer") {}
+class Rates extends Context.Service<Rates, number>()("Rates") {}
+class Fake extends Context.Service<Fake, number>()("Fake") {}
 
 const Counter = DurableActor.make("Counter", {
   messages: [Add],

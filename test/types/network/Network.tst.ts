@@ -17,7 +17,7 @@ describe("Codec", () => {
   })
 
   test("a Schema that needs services has no codec", () => {
-    expect(Codec.fromSchema).type.not.toBeCallableWith({} as Schema.Schema<number, number, "a service">)
+    expect(Codec.fromSchema).type.not.toBeCallableWith({} as Schema.Codec<number, number, "a service", "a service">)
   })
 })
 

@@ -3,7 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { Handler, Handlers, Message } from "../Toolkit.js"
 
-class Meter extends Context.Tag("bench/Meter")<Meter, { handled: number }>() {}
+class Meter extends Context.Service<Meter, { handled: number }>()("bench/Meter") {}
 
 /** Wraps the effect that starts an actor. */
 export type Provide = <A, E>(start: Effect.Effect<A, E>) => Effect.Effect<A, E>

@@ -1,9 +1,8 @@
 /** One host on PostgreSQL, with the defaults of `ActorNode.layer`. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
 import * as ManagedRuntime from "effect/ManagedRuntime"
+import * as References from "effect/References"
 import { Client } from "pg"
 import { ActorNode, DurableActor } from "synod/durable"
 import { freePort } from "../../../harness/Ports.js"
@@ -22,7 +21,7 @@ const hostAt = async (port: number) => {
     postgresUrl: urlOf(port),
     listen: `127.0.0.1:${await freePort()}`
   })
-  const host = ManagedRuntime.make(Layer.provide(node, Logger.minimumLogLevel(LogLevel.Warning)))
+  const host = ManagedRuntime.make(Layer.provide(node, Layer.succeed(References.MinimumLogLevel, "Warn")))
   await host.runPromise(balance("probe"))
   return host
 }

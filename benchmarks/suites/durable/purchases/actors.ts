@@ -1,9 +1,8 @@
 /** Wallets as an application writes them, on one node with the defaults of `ActorNode.layer`. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
 import * as ManagedRuntime from "effect/ManagedRuntime"
+import * as References from "effect/References"
 import * as Schema from "effect/Schema"
 import { Actor, ActorNode, DurableActor, type DurableActors } from "synod/durable"
 import type { Started } from "../../../harness/Suite.js"
@@ -64,7 +63,7 @@ export const balanceOf = (id: string) =>
 export const start = async (way: "transaction" | "sends", store: Store, trade: Trade): Promise<Started> => {
   const { place, remove } = await prepare(store)
   const node = ActorNode.layer([Wallet], settingsOf(store, place))
-  const host = ManagedRuntime.make(Layer.provide(node, Logger.minimumLogLevel(LogLevel.Warning)))
+  const host = ManagedRuntime.make(Layer.provide(node, Layer.succeed(References.MinimumLogLevel, "Warn")))
   const balance = (id: string) => host.runPromise(balanceOf(id))
   const buy = (purchase: Purchase) => host.runPromise(({ sends, transaction })[way](purchase))
   await balance("probe")

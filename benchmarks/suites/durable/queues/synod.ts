@@ -1,10 +1,9 @@
 /** Effect's `PersistedQueue` in the process of the client, with the defaults of `ActorNode.layer` and of the store. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
 import * as ManagedRuntime from "effect/ManagedRuntime"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import * as References from "effect/References"
 import * as Schema from "effect/Schema"
 import { ActorNode } from "synod/durable"
 import * as ActorQueues from "synod/durable/ActorQueues"
@@ -15,7 +14,7 @@ import { offering, shape } from "./workload.js"
 export const start = async (store: Store, hasIds: boolean): Promise<Started> => {
   const { place, remove } = await prepare(store)
   const node = ActorNode.layer([ActorQueues.store()], settingsOf(store, place))
-  const host = ManagedRuntime.make(Layer.provide(node, Logger.minimumLogLevel(LogLevel.Warning)))
+  const host = ManagedRuntime.make(Layer.provide(node, Layer.succeed(References.MinimumLogLevel, "Warn")))
   const queue = await host.runPromise(PersistedQueue.make({ name: "items", schema: Schema.Int }))
   const { handle, runOn } = offering(hasIds)
   // `take` returns when it has settled its item

@@ -2,10 +2,9 @@
 import * as PgClient from "@effect/sql-pg/PgClient"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Redacted from "effect/Redacted"
+import * as References from "effect/References"
 import * as Schema from "effect/Schema"
 import { Client } from "pg"
 import { ActorNode, Task } from "synod/durable"
@@ -30,7 +29,7 @@ export const start = async (store: Store, way: Way): Promise<Started> => {
   const node = ActorNode.layer(isInserted ? [worker, SqlInbox.actor()] : [worker], settingsOf(store, place))
   const sql = PgClient.layer({ url: Redacted.make(urlOf(place)), maxConnections: 10 })
   const host = ManagedRuntime.make(
-    node.pipe(Layer.provideMerge(sql), Layer.provide(Logger.minimumLogLevel(LogLevel.Warning)))
+    node.pipe(Layer.provideMerge(sql), Layer.provide(Layer.succeed(References.MinimumLogLevel, "Warn")))
   )
   const offer = (item: number) =>
     isInserted ? host.runPromise(SqlInbox.addTask(Item, { item })) : host.runPromise(Task.add(Item, { item }))

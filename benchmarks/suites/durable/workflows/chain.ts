@@ -1,16 +1,14 @@
 /** The workflow as an application of Effect writes it. The same code runs on our engine and on that of Effect Cluster. */
-import { Activity, Workflow, type WorkflowEngine } from "@effect/workflow"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
 import * as ManagedRuntime from "effect/ManagedRuntime"
+import * as References from "effect/References"
 import * as Schema from "effect/Schema"
+import { Activity, Workflow, type WorkflowEngine } from "effect/workflow"
 import type { Started } from "../../../harness/Suite.js"
 import { executing, next, type Order, probe } from "./workload.js"
 
-export const Chain = Workflow.make({
-  name: "Chain",
+export const Chain = Workflow.make("Chain", {
   payload: { id: Schema.Int, length: Schema.Int },
   idempotencyKey: ({ id }) => String(id),
   success: Schema.Int
@@ -42,7 +40,7 @@ export const embedded = async <E>(
   remove: () => void
 ): Promise<Started> => {
   const host = ManagedRuntime.make(
-    ChainLive.pipe(Layer.provideMerge(engine), Layer.provide(Logger.minimumLogLevel(LogLevel.Warning)))
+    ChainLive.pipe(Layer.provideMerge(engine), Layer.provide(Layer.succeed(References.MinimumLogLevel, "Warn")))
   )
   const execute = (order: Order) => host.runPromise(Chain.execute(order))
   await execute(probe)

@@ -5,4 +5,4 @@ export class Answered<A, S> {
   constructor(readonly value: A, readonly next: S) {}
 }
 
-Object.defineProperty(Answered.prototype, Effect.EffectTypeId, { value: undefined })
+Object.defineProperty(Answered.prototype, Effect.TypeId, { value: undefined })

@@ -59,8 +59,8 @@ export interface Collection<K, V> {
  * @category models
  */
 export interface CollectionSchema<out K, out V> {
-  readonly key: Schema.Schema.Any
-  readonly value: Schema.Schema.Any
+  readonly key: Schema.Top
+  readonly value: Schema.Top
   /** This field exists in the type only. */
   readonly _Row?: readonly [K, V]
 }

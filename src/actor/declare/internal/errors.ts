@@ -1,21 +1,23 @@
 /** The errors that the caller of a durable actor can get. `DurableActor` exports them. */
 import * as Data from "effect/Data"
 import * as Schema from "effect/Schema"
-import { untyped } from "../../../edition/Schemas.js"
+import * as SchemaTransformation from "effect/SchemaTransformation"
+import { untyped } from "../../../network/codec/tree/Schemas.js"
 
 /** An error is encoded as its tag and its fields. The constructor takes those fields, which the casts express. */
 const schemaOf = <E>(Class: new(fields: never) => E, tag: string, fields: Schema.Struct.Fields) =>
-  Schema.transform(
-    untyped(Schema.TaggedStruct(tag, fields)),
-    Schema.declare((value): value is E => value instanceof Class, { identifier: tag }),
-    {
-      decode: (plain) => {
-        const { _tag, ...values } = plain as { readonly _tag: string }
-        return new Class(values as never)
-      },
-      encode: (error) => ({ ...error, _tag: tag })
-    }
-  ) as Schema.Schema<E, unknown>
+  untyped(Schema.TaggedStruct(tag, fields)).pipe(
+    Schema.decodeTo(
+      Schema.declare((value): value is E => value instanceof Class, { identifier: tag }),
+      SchemaTransformation.transform({
+        decode: (plain) => {
+          const { _tag, ...values } = plain as { readonly _tag: string }
+          return new Class(values as never)
+        },
+        encode: (error) => ({ ...error, _tag: tag })
+      })
+    )
+  ) as Schema.Codec<E, unknown>
 
 export const refusals = [
   "Unreachable",
@@ -53,8 +55,8 @@ export class Refused extends Data.TaggedError("Refused")<{
   readonly detail: string
 }> {
   /** @since 0.4.0 */
-  static readonly schema: Schema.Schema<Refused, unknown> = schemaOf(this, "Refused", {
-    reason: Schema.Literal(...refusals),
+  static readonly schema: Schema.Codec<Refused, unknown> = schemaOf(this, "Refused", {
+    reason: Schema.Literals(refusals),
     detail: Schema.String
   })
 
@@ -71,7 +73,7 @@ export class Refused extends Data.TaggedError("Refused")<{
  */
 export class StepFailed extends Data.TaggedError("StepFailed")<{ readonly detail: string }> {
   /** @since 0.4.0 */
-  static readonly schema: Schema.Schema<StepFailed, unknown> = schemaOf(this, "StepFailed", { detail: Schema.String })
+  static readonly schema: Schema.Codec<StepFailed, unknown> = schemaOf(this, "StepFailed", { detail: Schema.String })
 
   override get message(): string {
     return `${this.detail}; the step has changed nothing`
@@ -91,7 +93,7 @@ export class EventsLost extends Data.TaggedError("EventsLost")<{
   readonly last: number
 }> {
   /** @since 0.4.0 */
-  static readonly schema: Schema.Schema<EventsLost, unknown> = schemaOf(this, "EventsLost", {
+  static readonly schema: Schema.Codec<EventsLost, unknown> = schemaOf(this, "EventsLost", {
     after: Schema.Int,
     first: Schema.Int,
     last: Schema.Int
@@ -134,8 +136,8 @@ export class OutcomeUnknown extends Data.TaggedError("OutcomeUnknown")<{
   readonly key?: string | undefined
 }> {
   /** @since 0.4.0 */
-  static readonly schema: Schema.Schema<OutcomeUnknown, unknown> = schemaOf(this, "OutcomeUnknown", {
-    reason: Schema.Literal("Deadline", "SessionExpired", "Stopped"),
+  static readonly schema: Schema.Codec<OutcomeUnknown, unknown> = schemaOf(this, "OutcomeUnknown", {
+    reason: Schema.Literals(["Deadline", "SessionExpired", "Stopped"]),
     key: Schema.optional(Schema.String)
   })
 
@@ -164,8 +166,8 @@ export class GatewayRefused extends Data.TaggedError("GatewayRefused")<{
   readonly retryAfter?: number | undefined
 }> {
   /** @since 0.4.0 */
-  static readonly schema: Schema.Schema<GatewayRefused, unknown> = schemaOf(this, "GatewayRefused", {
-    reason: Schema.Literal("Unauthenticated", "Forbidden", "NotExposed", "Invalid", "TooLarge", "Limit"),
+  static readonly schema: Schema.Codec<GatewayRefused, unknown> = schemaOf(this, "GatewayRefused", {
+    reason: Schema.Literals(["Unauthenticated", "Forbidden", "NotExposed", "Invalid", "TooLarge", "Limit"]),
     detail: Schema.String,
     retryAfter: Schema.optional(Schema.Finite)
   })

@@ -1,6 +1,6 @@
 /** What clients may use of a type, with the codecs that a gateway and its clients share. */
 import * as Schema from "effect/Schema"
-import { tagOf } from "../../../edition/Schemas.js"
+import { tagOf } from "../../../network/codec/tree/Schemas.js"
 import { type Json, jsonOf, messageJsonOf } from "./json.js"
 import type { AnyClass, Tagged } from "./messages.js"
 import type { Type } from "./types.js"
@@ -51,7 +51,7 @@ export interface Exposure {
   readonly messages?: ReadonlyArray<AnyClass>
   readonly views?: ReadonlyArray<AnyClass>
   readonly events?: boolean
-  readonly presence?: Schema.Schema.All | undefined
+  readonly presence?: Schema.Top | undefined
   readonly apply?: Readonly<Record<string, Apply | undefined>>
 }
 
@@ -69,7 +69,7 @@ export const exposedOf = (type: Type<never>, options: Exposure): Exposed<never, 
   const byTag = new Map<string, ExposedMessage>()
   for (const Class of [...messages, ...views]) {
     const tag = String(tagOf(Class))
-    const answer = (part: string, absent: Schema.Schema.All) =>
+    const answer = (part: string, absent: Schema.Top) =>
       jsonOf(Reflect.get(Class, part) ?? absent, `${subject} the ${part} of ${tag}`)
     const [isRequest, isView] = [Schema.isSchema(Reflect.get(Class, "success")), views.includes(Class)]
     if (!declared.messages.includes(Class)) {

@@ -1,9 +1,9 @@
 /** The types of handlers that are generator functions. */
 import type * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
-import type { Yielded } from "../../../edition/Yields.js"
 import type { Reply, Step } from "../Actor.js"
 import type { AnyRequest, Failure, Streamed, Success, Tagged } from "./messages.js"
+import type { Yielded } from "./Yields.js"
 
 /** The result of a generator function that yields Effects. */
 export type Program<A, E> = Generator<Yielded<E, unknown>, A, never>

@@ -2,45 +2,46 @@
  * Values as JSON texts. A message with an unknown field is refused, because it would lose a part of its meaning. In
  * other values such a field is ignored, so that an old client reads those of a new release.
  */
-import * as Either from "effect/Either"
-import * as ParseResult from "effect/ParseResult"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
-import { jsonFormOf } from "../../../edition/JsonForms.js"
-import { untyped } from "../../../edition/Schemas.js"
-import * as Sides from "../../../edition/Sides.js"
+import type * as SchemaIssue from "effect/SchemaIssue"
+import * as SchemaParser from "effect/SchemaParser"
+import { untyped } from "../../../network/codec/tree/Schemas.js"
+import * as OldParseResult from "../../../old/ParseResult.js"
+import { jsonFormOf } from "./jsonForms.js"
 import { flawOf, isOneWay, isUnchanged } from "./jsonInput.js"
 import { isNotFinite, pathTo, withAllNumbers, withNaN } from "./jsonNumbers.js"
 import type { AnyClass, Tagged } from "./messages.js"
 
 export interface Json<A = unknown> {
   /** Its encoded side describes the JSON. */
-  readonly schema: Schema.Schema<unknown, unknown>
+  readonly schema: Schema.Codec<unknown, unknown>
   /** Returns the text. Throws for a value that the Schema refuses. */
   readonly encode: (value: A) => string
   /** Takes the result of `JSON.parse`. Returns the value, or a short text on what is wrong. */
-  readonly decode: (json: unknown) => Either.Either<A, string>
+  readonly decode: (json: unknown) => Result.Result<A, string>
 }
 
 const maxProblemLength = 300
 
-const formOf = (source: Schema.Schema.All, subject: string): Json["schema"] =>
+const formOf = (source: Schema.Top, subject: string): Json["schema"] =>
   jsonFormOf(untyped(source), (path, advice) => {
     throw new RangeError(`${subject} has no JSON form${path.length > 0 ? ` at ${path.join(".")}` : ""}; ${advice}`)
   })
 
 const decoderOf = (schema: Json["schema"], onExcessProperty: "error" | "ignore"): Json["decode"] => {
-  const decode = ParseResult.decodeUnknownEither(schema, { onExcessProperty })
+  const decode = SchemaParser.decodeUnknownResult(schema, { onExcessProperty })
   return (json) => {
     try {
-      return Either.mapLeft(decode(json), problemOf)
+      return Result.mapError(decode(json), problemOf)
     } catch {
-      return Either.left("a function of the Schema has thrown")
+      return Result.fail("a function of the Schema has thrown")
     }
   }
 }
 
 /** For the values that leave an actor. Throws a `RangeError` that begins with `subject` if the Schema has no JSON form. */
-export const jsonOf = (source: Schema.Schema.All, subject: string): Json => {
+export const jsonOf = (source: Schema.Top, subject: string): Json => {
   const schema = formOf(source, subject)
   const [encode, decode] = [Schema.encodeSync(schema), decoderOf(schema, "ignore")]
   return {
@@ -55,7 +56,7 @@ export const jsonOf = (source: Schema.Schema.All, subject: string): Json => {
     },
     decode: (json) => {
       const decoded = decode(json)
-      return Either.isLeft(decoded) ? decode(revived(schema, json)) : decoded
+      return Result.isFailure(decoded) ? decode(revived(schema, json)) : decoded
     }
   }
 }
@@ -64,8 +65,8 @@ export const jsonOf = (source: Schema.Schema.All, subject: string): Json => {
 const revived = (schema: Json["schema"], json: unknown): unknown => {
   try {
     if (pathTo(json, (part) => part === "NaN") === undefined) return json
-    const decoded = ParseResult.decodeUnknownEither(schema, { errors: "all" })(json)
-    const issues = Either.isLeft(decoded) ? ParseResult.ArrayFormatter.formatIssueSync(Sides.left(decoded)) : []
+    const decoded = SchemaParser.decodeUnknownResult(schema, { errors: "all" })(json)
+    const issues = Result.isFailure(decoded) ? OldParseResult.ArrayFormatter.formatIssueSync(decoded.failure) : []
     return withNaN(json, issues.map(({ path }) => path))
   } catch {
     return json // its decoding reports the exception
@@ -90,21 +91,21 @@ const inputOf = (schema: Json["schema"]): Omit<Json, "schema"> => {
       const back = encode(value)
       if (isUnchanged(json, back)) return undefined
       const again = decode(back)
-      return Either.isLeft(again) ? Sides.left(again) : undefined
+      return Result.isFailure(again) ? again.failure : undefined
     } catch (error) {
       if (isOneWay(error)) return undefined
-      return ParseResult.isParseError(error)
+      return Schema.isSchemaError(error)
         ? problemOf(error.issue)
         : `${changed.map(([name]) => name).join(" or ")}: cannot be encoded again`
     }
   }
-  const unless = (problem: string | undefined, value: unknown): Either.Either<unknown, string> =>
-    problem === undefined ? Either.right(value) : Either.left(problem.slice(0, maxProblemLength))
+  const unless = (problem: string | undefined, value: unknown): Result.Result<unknown, string> =>
+    problem === undefined ? Result.succeed(value) : Result.fail(problem.slice(0, maxProblemLength))
   return {
     encode: textOf,
     decode: (json) => {
-      const decoded = Either.flatMap(unless(infinityIn(json), json), decode)
-      return Either.flatMap(decoded, (value) => unless(problemIn(json, value), value))
+      const decoded = Result.flatMap(unless(infinityIn(json), json), decode)
+      return Result.flatMap(decoded, (value) => unless(problemIn(json, value), value))
     }
   }
 }
@@ -129,16 +130,16 @@ export const messageJsonOf = (Class: AnyClass, tag: string, subject: string): Js
     schema: formOf(Schema.Struct(fields), subject),
     encode: (message) => isEmpty ? "{}" : encode(message),
     decode: (json) => {
-      if (typeof json !== "object" || json === null || Array.isArray(json)) return Either.left("expected a JSON object")
-      if (namesPrototype(json)) return Either.left("__proto__: is unexpected")
+      if (typeof json !== "object" || json === null || Array.isArray(json)) return Result.fail("expected a JSON object")
+      if (namesPrototype(json)) return Result.fail("__proto__: is unexpected")
       const { _tag = tag, ...given }: { readonly _tag?: unknown } = json
-      if (_tag !== tag) return Either.left(`_tag: expected ${JSON.stringify(tag)}`)
+      if (_tag !== tag) return Result.fail(`_tag: expected ${JSON.stringify(tag)}`)
       // a Struct without fields accepts any object
       const [excess] = isEmpty ? Object.keys(given) : []
-      if (excess !== undefined) return Either.left(`${excess.slice(0, maxProblemLength)}: is unexpected`)
+      if (excess !== undefined) return Result.fail(`${excess.slice(0, maxProblemLength)}: is unexpected`)
       return isOwnSchema
-        ? decode({ ...given, _tag }) as Either.Either<Tagged, string>
-        : Either.map(decode(given), (values): Tagged => Reflect.construct(Class, [values]))
+        ? decode({ ...given, _tag }) as Result.Result<Tagged, string>
+        : Result.map(decode(given), (values): Tagged => Reflect.construct(Class, [values]))
     }
   }
 }
@@ -148,7 +149,7 @@ const namesPrototype = (json: unknown): boolean =>
   typeof json === "object" && json !== null &&
   (Object.hasOwn(json, "__proto__") || Object.values(json).some(namesPrototype))
 
-const problemOf = (issue: ParseResult.ParseIssue): string => {
-  const [{ message, path } = { message: "is invalid", path: [] }] = ParseResult.ArrayFormatter.formatIssueSync(issue)
+const problemOf = (issue: SchemaIssue.Issue): string => {
+  const [{ message, path } = { message: "is invalid", path: [] }] = OldParseResult.ArrayFormatter.formatIssueSync(issue)
   return (path.length > 0 ? `${path.join(".")}: ${message}` : message).slice(0, maxProblemLength)
 }

@@ -4,7 +4,7 @@
  * @internal
  */
 import * as Schema from "effect/Schema"
-import { isRequired } from "../../../edition/Schemas.js"
+import { isRequired } from "../../../network/codec/tree/Schemas.js"
 
 /** Marks the prototypes of the classes that `Actor.Request` creates. */
 export const requestMark = Symbol.for("synod/Request")

@@ -1,6 +1,6 @@
 /** The types of messages and requests. `Actor` exports them. */
-import type * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
+import type * as OldSchema from "../../../old/Schema.js"
 
 declare const Answer: unique symbol
 
@@ -48,7 +48,7 @@ export interface Tagged {
  */
 export type Success<M> = M extends Asked<infer A, infer _F> ? A
   : M extends Streamed<infer A, infer F> ? Stream.Stream<A, F>
-  : M extends Schema.WithResult<infer A, infer _I, infer _F, infer _FI, infer _R> ? A
+  : M extends OldSchema.WithResult<infer A, infer _I, infer _F, infer _FI, infer _R> ? A
   : never
 
 /**
@@ -59,7 +59,7 @@ export type Success<M> = M extends Asked<infer A, infer _F> ? A
  */
 export type Failure<M> = M extends Asked<infer _A, infer F> ? F
   : M extends Streamed<infer _A, infer F> ? F
-  : M extends Schema.WithResult<infer _A, infer _I, infer F, infer _FI, infer _R> ? F
+  : M extends OldSchema.WithResult<infer _A, infer _I, infer F, infer _FI, infer _R> ? F
   : never
 
 /**
@@ -71,7 +71,7 @@ export type Failure<M> = M extends Asked<infer _A, infer F> ? F
 export type AnyRequest =
   | Asked<unknown, unknown>
   // `WithResult<unknown, ...>` would not match, because a Schema is invariant in its type
-  | (Tagged & { readonly [Schema.symbolWithResult]: unknown })
+  | (Tagged & { readonly [OldSchema.symbolWithResult]: unknown })
 
 /** Any message class, also one made by `Schema.TaggedClass`. */
 export type AnyClass = abstract new(...args: never) => Tagged

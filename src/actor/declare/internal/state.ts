@@ -1,8 +1,8 @@
 /** The types that an actor can have as its state. */
 import type * as Effect from "effect/Effect"
-import type * as Either from "effect/Either"
 import type * as Exit from "effect/Exit"
 import type * as Option from "effect/Option"
+import type * as Result from "effect/Result"
 
 export type StateOf<I> = I extends Effect.Effect<infer S, infer _E, infer _R> ? S : I
 
@@ -13,7 +13,7 @@ export type StateOf<I> = I extends Effect.Effect<infer S, infer _E, infer _R> ? 
  */
 export type NotAState<I> = unknown extends I ? unknown : [
   Extract<
-    Extract<I, Option.Option<unknown> | Either.Either<unknown, unknown> | Exit.Exit<unknown, unknown>> | StateOf<I>,
+    Extract<I, Option.Option<unknown> | Result.Result<unknown, unknown> | Exit.Exit<unknown, unknown>> | StateOf<I>,
     Effect.Effect<unknown, unknown, unknown>
   >
 ] extends [never] ? unknown

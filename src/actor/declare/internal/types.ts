@@ -18,9 +18,9 @@ import type { FailureOf, Part, TransactionOutcomes } from "./transactions.js"
  * @category models
  */
 export type When =
-  | { readonly after: Duration.DurationInput }
+  | { readonly after: Duration.Input }
   | { readonly at: Date | DateTime.DateTime }
-  | { readonly every: Duration.DurationInput; readonly after?: Duration.DurationInput | undefined }
+  | { readonly every: Duration.Input; readonly after?: Duration.Input | undefined }
   | { readonly cron: Cron.Cron }
 
 /**
@@ -135,7 +135,7 @@ export interface JobOptions<in Job, out M> {
    * An attempt that takes longer is interrupted, and has failed. Defaults to the `jobTimeout` of the layer, which is 10
    * minutes.
    */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /**
    * The delays between the attempts. Its input is the error. Defaults to `maxJobAttempts` with growing delays.
    * After a move to another host, a Schedule that examines error objects gets the latest error for each earlier failure.
@@ -152,13 +152,13 @@ export interface Declared {
   readonly private?: ReadonlyArray<AnyClass> | undefined
   readonly jobs?: ReadonlyArray<AnyClass> | undefined
   readonly jobOptions?: Readonly<Record<string, JobOptions<Tagged, Tagged> | undefined>> | undefined
-  readonly stepTimeout?: Duration.DurationInput | undefined
-  readonly state: Schema.Schema.Any
+  readonly stepTimeout?: Duration.Input | undefined
+  readonly state: Schema.Top
   readonly initial: (id: string) => unknown
   readonly collections?: CollectionSchemas | undefined
   readonly indexes?: Readonly<Record<string, Index<unknown>>> | undefined
   readonly sql?: boolean | undefined
-  readonly events?: Schema.Schema.Any | undefined
+  readonly events?: Schema.Top | undefined
   readonly keptEvents?: number | undefined
   readonly singletons?: ReadonlyArray<string> | undefined
   readonly onWake?: (() => Tagged) | undefined

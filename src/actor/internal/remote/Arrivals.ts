@@ -6,7 +6,7 @@
  * A message from a thread or for a thread may be meant for a third node. It stays encoded, and goes on by `Transit`.
  */
 import * as Cause from "effect/Cause"
-import * as Spans from "../../../edition/Spans.js"
+import * as Spans from "../../../fibers/Spans.js"
 import { Reader } from "../../../network/Codec.js"
 import type { Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"

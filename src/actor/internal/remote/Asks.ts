@@ -9,7 +9,7 @@
  */
 import * as Exit from "effect/Exit"
 import { TransientMap } from "../../../core/internal/TransientMap.js"
-import * as Causes from "../../../edition/Causes.js"
+import * as Causes from "../../../fibers/Causes.js"
 import { AskTimeout } from "../../ActorError.js"
 import { onLeave } from "../actorFiber.js"
 import { Ask } from "../Envelope.js"

@@ -6,12 +6,12 @@
  * It numbers the frames that it sends. Within a session it drops a frame whose number is not the highest so far, so
  * that repeated and reordered frames count as lost.
  */
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type * as Tracer from "effect/Tracer"
 import type { NodeId } from "../../../core/NodeId.js"
 import { requestId } from "../../../core/Protocol.js"
 import { type Effect as StepEffect, Recorder } from "../../../core/Recorder.js"
-import * as Spans from "../../../edition/Spans.js"
+import * as Spans from "../../../fibers/Spans.js"
 import type { Endpoint } from "../../../network/Network.js"
 import { creditOf } from "../../../protocols/actor-session/Credits.js"
 import * as Session from "../../../protocols/actor-session/Session.js"

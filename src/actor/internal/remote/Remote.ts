@@ -9,9 +9,12 @@ import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Durations from "../../../edition/time/Durations.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../network/Network.js"
+import * as OldEffect from "../../../old/Effect.js"
+import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { Dispatcher } from "../../Dispatcher.js"
 import { type AnyFiber, interruptAll } from "../fiber.js"
 import type { SystemImpl } from "../SystemImpl.js"
@@ -171,20 +174,20 @@ export class Remote implements PeerHost, RemoteNodes {
   warn(line: string): void {
     if (this.warnings.has(line) || this.warnings.size >= maxWarnings) return
     this.warnings.add(line)
-    this.system.background(Effect.logWarning(line))
+    this.system.background(ObservedLog.warning(line))
   }
 
   /** Sends the messages that wait for a handshake, within a deadline. Then says goodbye, and ends all sessions. */
-  readonly close: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly close: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     for (const peer of this.peers.values()) peer.flush()
     const waiting = () => [...this.peers.values()].filter((peer) => peer.hasQueuedTells && peer.isLinked)
-    const opened = Effect.async<void>((resume) => {
+    const opened = Microtask.callback<void>((resume) => {
       this.onFrame = () => waiting().length === 0 ? resume(Effect.void) : undefined
       this.onFrame()
     })
     const greet = Effect.sync(() => waiting().forEach((peer) => peer.repeat()))
     if (waiting().length > 0) {
-      const greeting = Effect.repeatN(Effect.zipLeft(greet, Durations.sleep(closeMillis / 20)), 19)
+      const greeting = OldEffect.repeatN(Effect.tap(greet, Durations.sleep(closeMillis / 20)), 19)
       yield* Effect.interruptible(Standstill.duringStop(Effect.raceFirst(opened, greeting), Effect.void))
     }
     this.isClosed = true
@@ -239,7 +242,7 @@ export class Remote implements PeerHost, RemoteNodes {
 
   private after(millis: number, run: () => void): void {
     if (this.isClosed || millis === Number.POSITIVE_INFINITY) return
-    const timer = this.system.background(Effect.zipRight(Durations.sleep(millis), Effect.sync(run)))
+    const timer = this.system.background(Effect.andThen(Durations.sleep(millis), Effect.sync(run)))
     this.timers.add(timer)
     timer.addObserver(() => this.timers.delete(timer))
   }
@@ -289,12 +292,15 @@ export const join = (
   NetworkJoinError,
   Network | Scope.Scope
 > =>
-  Effect.map(prepare(node), (start) => (service, options) =>
-    Effect.map(Random.nextIntBetween(0, 2 ** 52), (first) => {
-      const system = systemOf(service)
-      system.incarnations = first
-      system.remote = start(system, options)
-    }))
+  Effect.map(
+    prepare(node),
+    (start) => (service, options) =>
+      Effect.map(Random.nextIntBetween(0, 2 ** 52, { halfOpen: true }), (first) => {
+        const system = systemOf(service)
+        system.incarnations = first
+        system.remote = start(system, options)
+      })
+  )
 
 /** Replaces the option `nodes` of a running system that has joined a network. */
 export const configure = (service: ActorSystemService, nodes: ReadonlyArray<NodeId>): void => {

@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Hash from "effect/Hash"
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Callers from "../../../edition/Callers.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Address } from "../../DeathWatch.js"
 import type { Cell, System } from "../Cell.js"
 import type { Ask, Watcher } from "../Envelope.js"
@@ -108,7 +108,7 @@ export class RemoteRef implements LikeCell, Equal.Equal {
   }
 
   stop(millis: number | undefined): Effect.Effect<void> {
-    return Callers.callback<void>((resume) => this.watch(() => resume(Effect.void), millis ?? "own"))
+    return Microtask.callback<void>((resume) => this.watch(() => resume(Effect.void), millis ?? "own"))
   }
 
   watch(watcher: Watcher, stop: Stop): void {

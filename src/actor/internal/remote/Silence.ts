@@ -5,7 +5,7 @@
  * A publisher waits for a node that answers. To a silent node its messages leave without credit, in their order, so
  * that a short pause loses nothing. When that allowance is used up and the node stays silent, they become dead letters.
  */
-import * as Effect from "effect/Effect"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import type { Link } from "./Link.js"
 
 /** The polls without an answer after which a node is silent, and after which it is given up. A poll takes up to 50 ms. */
@@ -69,7 +69,7 @@ export class Silence {
     this.end()
     if (messages === 0) return
     host.system.background(
-      Effect.logWarning(`${node} is lost, and may have missed the last ${messages} messages published to it`)
+      ObservedLog.warning(`${node} is lost, and may have missed the last ${messages} messages published to it`)
     )
   }
 

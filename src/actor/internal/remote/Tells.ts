@@ -9,8 +9,8 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Tracer from "effect/Tracer"
-import * as Callers from "../../../edition/Callers.js"
-import * as Spans from "../../../edition/Spans.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Spans from "../../../fibers/Spans.js"
 import { type Codec, Writer } from "../../../network/Codec.js"
 import { spanOf } from "../Tracing.js"
 import type { Tagged, Verdict } from "../types.js"
@@ -86,7 +86,7 @@ export class Tells {
     const span = this.spanOf(message)
     const lane = to.address.incarnation
     if ((this.lanes.size === 0 || !this.lanes.has(lane)) && this.sendOrSkip(to, message, span)) return undefined
-    return Callers.callback<void>((resume) => {
+    return Microtask.callback<void>((resume) => {
       const sender = { to, message, span, resume: () => resume(Effect.void) }
       const senders = this.lanes.get(lane) ?? new Set()
       this.lanes.set(lane, senders.add(sender))

@@ -3,26 +3,26 @@ import * as Schema from "effect/Schema"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import * as Codec from "../../../network/Codec.js"
 
-const Id = Schema.NonNegativeInt
-const Node: Schema.Schema<NodeId, string> = Schema.String.pipe(Schema.filter(isNodeId))
+const Id = Schema.Natural
+const Node: Schema.Codec<NodeId, string> = Schema.String.pipe(Schema.refine(isNodeId))
 const Location = { path: Schema.String, incarnation: Id }
-const Message = Schema.Struct({ _tag: Schema.String, bytes: Schema.Uint8ArrayFromSelf })
+const Message = Schema.Struct({ _tag: Schema.String, bytes: Schema.Uint8Array })
 
 /** The name and message of an error. They represent a cause, which is not encoded as a whole. */
 const Fault = Schema.Struct({ name: Schema.String, message: Schema.String })
 export type Fault = typeof Fault.Type
 
-const Reason = Schema.Union(
+const Reason = Schema.Union([
   Schema.TaggedStruct("Stopped", {}),
   Schema.TaggedStruct("Failed", { fault: Fault }),
   Schema.TaggedStruct("NotFound", {}),
   Schema.TaggedStruct("NodeLost", {})
-)
+])
 export type WrittenReason = typeof Reason.Type
 
-const Outcome = Schema.Union(
-  Schema.TaggedStruct("Success", { bytes: Schema.Uint8ArrayFromSelf }),
-  Schema.TaggedStruct("Failure", { bytes: Schema.Uint8ArrayFromSelf }),
+const Outcome = Schema.Union([
+  Schema.TaggedStruct("Success", { bytes: Schema.Uint8Array }),
+  Schema.TaggedStruct("Failure", { bytes: Schema.Uint8Array }),
   Schema.TaggedStruct("Defect", { fault: Fault }),
   Schema.TaggedStruct("Terminated", { reason: Reason }),
   Schema.TaggedStruct("Full", { capacity: Schema.Number }),
@@ -30,41 +30,41 @@ const Outcome = Schema.Union(
   Schema.TaggedStruct("Relayed", {
     node: Node,
     ...Location,
-    error: Schema.Union(
+    error: Schema.Union([
       Schema.TaggedStruct("Terminated", { reason: Reason }),
       Schema.TaggedStruct("Full", { capacity: Schema.Number }),
       Schema.TaggedStruct("Timeout", { millis: Schema.Number })
-    )
+    ])
   })
-)
+])
 export type Outcome = typeof Outcome.Type
 
 const Sign = { incarnation: Id, sequence: Id }
 
 /** The messages of `protocols/failure-detector/Heartbeat`. */
-export const Detection = Schema.Union(
+export const Detection = Schema.Union([
   Schema.TaggedStruct("Beat", Sign),
   Schema.TaggedStruct("Ask", { about: Node }),
   Schema.TaggedStruct("Heard", { node: Node, age: Id, ...Sign }),
   Schema.TaggedStruct("Outdated", Sign)
-)
+])
 
 /** Whether a watch also stops the actor: no, within its own `shutdown`, or within this number of milliseconds. */
-const Stop = Schema.Union(Schema.Literal("no", "own"), Schema.Number)
+const Stop = Schema.Union([Schema.Literals(["no", "own"]), Schema.Number])
 export type Stop = typeof Stop.Type
 
 const Tell = Schema.TaggedStruct("Tell", { ...Location, message: Message })
 const Ask = Schema.TaggedStruct("Ask", { id: Id, ...Location, millis: Schema.Number, message: Message })
 const Answer = Schema.TaggedStruct("Answer", { id: Id, outcome: Outcome })
 /** The frames that contain an encoded message or answer. */
-const Payload = Schema.Union(Tell, Ask, Answer)
+const Payload = Schema.Union([Tell, Ask, Answer])
 export type Payload = typeof Payload.Type
 
 /** The span in which a message was sent. */
 const Trace = Schema.Struct({ traceId: Schema.String, spanId: Schema.String })
 export type Trace = typeof Trace.Type
 
-const Frame = Schema.Union(
+const Frame = Schema.Union([
   // an answer needs no description if both nodes have the same class
   Answer,
   Schema.TaggedStruct("Withdraw", { id: Id }),
@@ -101,7 +101,7 @@ const Frame = Schema.Union(
   Schema.TaggedStruct("Probe", { lane: Id, position: Id }),
   Schema.TaggedStruct("Credit", { lane: Id, settled: Id, window: Id }),
   Schema.TaggedStruct("Traced", { as: Id, trace: Trace, frame: Payload })
-)
+])
 export type Frame = typeof Frame.Type
 export type Of<Tag extends (Frame | Payload)["_tag"]> = Extract<Frame | Payload, { readonly _tag: Tag }>
 

@@ -5,9 +5,9 @@
  */
 import * as Schema from "effect/Schema"
 import { fingerprint } from "../../../core/Canonical.js"
-import { tagOf, untyped } from "../../../edition/Schemas.js"
 import * as Codec from "../../../network/Codec.js"
 import { CodecError } from "../../../network/Codec.js"
+import { tagOf, untyped } from "../../../network/codec/tree/Schemas.js"
 import { around, declarationOf, shortened, translatorOf } from "../../../network/internal/channels/declarations.js"
 import type { Definition, Tagged } from "../types.js"
 import type { Frame, Of } from "./frames.js"

@@ -42,7 +42,7 @@ export const writeOutcome = (
   incarnation: number
 ): Outcome => {
   if (Exit.isSuccess(exit)) return written(request, "Success", exit.value)
-  const failure = Cause.failureOption(exit.cause)
+  const failure = Cause.findErrorOption(exit.cause)
   if (Option.isNone(failure)) return { _tag: "Defect", fault: faultOf(exit.cause) }
   const error = failure.value
   if (!(error instanceof ActorTerminated || error instanceof AskTimeout || error instanceof MailboxFull)) {

@@ -2,7 +2,7 @@
  * Counts the told messages that only a thread has, by their class: those of the actor to itself, those of its children,
  * and its stash. The memory is shared, so the proxy can report them as dead letters after the thread has died.
  */
-import { tagOf } from "../../../edition/Schemas.js"
+import { tagOf } from "../../../network/codec/tree/Schemas.js"
 import type { Definition, Tagged } from "../types.js"
 
 export class Tally {

@@ -1,13 +1,14 @@
 /** A worker thread that runs one actor, and the connection to it. See `control.ts`. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
-import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as NodeId from "../../../core/NodeId.js"
-import { sleep } from "../../../edition/time/Durations.js"
+import { buildFresh } from "../../../fibers/Instances.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { layerWorkers } from "../../../network/Network.js"
+import { sleep } from "../../../time/Durations.js"
 import type { Cell, List } from "../Cell.js"
 import { Note } from "../Envelope.js"
 import { fork } from "../fiber.js"
@@ -49,7 +50,7 @@ const remotesOf = (system: SystemImpl): Map<string, Remote> => {
 
 export class Thread {
   /** Opens when the thread has ended, and its last messages have arrived. */
-  readonly ended = Effect.unsafeMakeLatch()
+  readonly ended = new Microtask.Latch()
   /** Why the thread ended, unless `close` ended it. */
   error: unknown = undefined
   why: Close["why"] = "restart"
@@ -60,9 +61,9 @@ export class Thread {
   private isClosing = false
   private hasEnded = false
   /** Opens when the actor has ended. The thread may still pass on the answers to forwarded requests. */
-  private readonly released = Effect.unsafeMakeLatch()
+  private readonly released = new Microtask.Latch()
   /** The Scopes of the registrations and subscriptions that the actor has made, by their numbers. */
-  private readonly enlistments = new Map<number, Scope.CloseableScope>()
+  private readonly enlistments = new Map<number, Scope.Closeable>()
 
   /** `ready` ends with the ref of the actor on the thread. */
   private constructor(
@@ -92,9 +93,9 @@ export class Thread {
       const { port1, port2: port } = platform.channel()
       const ready = yield* Deferred.make<Cell>()
       const connection = yield* Scope.make()
-      const remote = yield* Layer.build(layerWorkers({ node: system.node, peers: { [node]: port1 } })).pipe(
+      const remote = yield* buildFresh(layerWorkers({ node: system.node, peers: { [node]: port1 } })).pipe(
         Effect.flatMap((network) => Effect.provide(connect(system, { ...link, nodes: [] }), network)),
-        Scope.extend(connection),
+        Scope.provide(connection),
         Effect.orDie
       )
       const remotes = remotesOf(system).set(node, remote)
@@ -139,7 +140,7 @@ export class Thread {
         this.isBusy = false
         return void fork(
           this.proxy.inherited,
-          Effect.zipRight(
+          Effect.andThen(
             report.exportsErrors ? this.learnClasses(module) : Effect.void,
             Deferred.succeed(this.ready, system.refAt(report.address) as Cell)
           )
@@ -150,9 +151,9 @@ export class Thread {
         return onChange()
       case "Forwarding":
         this.peer()?.arrivals.flush()
-        return this.released.unsafeOpen()
+        return this.released.openUnsafe()
       case "Crowded":
-        return void fork(this.proxy.inherited, Effect.logWarning(`the stash of ${this.proxy.path} ${crowded}`))
+        return void fork(this.proxy.inherited, ObservedLog.warning(`the stash of ${this.proxy.path} ${crowded}`))
       case "Enlist":
         return void fork(this.proxy.inherited, this.enlist(report.number, report.list))
       case "Delist":
@@ -189,10 +190,10 @@ export class Thread {
     const { proxy } = this
     const [system, list] = [systemOf(proxy), { id, messages: proxy.definition.messages }]
     const add = kind === "key" ? system.receptionist.register(list, proxy) : subscribe(system, list, proxy)
-    return Effect.flatMap(Scope.fork(this.scope, ExecutionStrategy.sequential), (scope) => {
+    return Effect.flatMap(Scope.fork(this.scope, "sequential"), (scope) => {
       this.enlistments.set(number, scope)
       return Effect.map(
-        Scope.extend(add, scope),
+        Scope.provide(add, scope),
         () => this.send({ _tag: "Done", number, changes: this.peer()?.directory.announced ?? 0 })
       )
     })
@@ -217,11 +218,11 @@ export class Thread {
   private onExit({ behavior, module }: Pick<Assignment, "behavior" | "module">, code: number): void {
     const hint = `: does the top level of ${module} call ActorThread.make?`
     const message = `the thread of ${behavior} exited with code ${code}`
-    Deferred.unsafeDone(this.ready, Exit.die(this.error ?? new Error(code === 0 ? message + hint : message)))
+    Deferred.doneUnsafe(this.ready, Exit.die(this.error ?? new Error(code === 0 ? message + hint : message)))
     if (!this.isClosing) this.error ??= new Error(message)
     this.hasEnded = true
-    this.ended.unsafeOpen()
-    this.released.unsafeOpen()
+    this.ended.openUnsafe()
+    this.released.openUnsafe()
   }
 
   /** Lets the actor stop and run its finalizers. A thread in a handler or past the deadline is terminated instead. */
@@ -231,13 +232,13 @@ export class Thread {
     this.send({ _tag: "Close", why: this.why })
     const system = systemOf(this.proxy)
     const terminate = Effect.sync(() => void this.worker.terminate())
-    const abort = Effect.zipRight(terminate, disconnect)
+    const abort = Effect.andThen(terminate, disconnect)
     const wait = (until: Effect.Effect<void>) => Effect.onInterrupt(Effect.interruptible(until), () => abort)
-    const end = Effect.zipRight(wait(this.ended.await), disconnect)
-    if (this.isBusy) return Effect.zipRight(terminate, end)
+    const end = Effect.andThen(wait(this.ended.await), disconnect)
+    if (this.isBusy) return Effect.andThen(terminate, end)
     return Effect.flatMap(wait(this.released.await), () => {
       if (this.hasEnded) return disconnect
-      return system.closing ? Effect.zipRight(terminate, end) : Effect.sync(() => void system.background(end))
+      return system.closing ? Effect.andThen(terminate, end) : Effect.sync(() => void system.background(end))
     })
   }
 }

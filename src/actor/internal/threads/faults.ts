@@ -11,7 +11,7 @@ export const Fault = Schema.Struct({
   /** The name under which the nearest known class of an `Error` is found. Undefined for any other value. */
   className: Schema.UndefinedOr(Schema.String),
   /** The value, or the fields of an `Error`. */
-  bytes: Schema.Uint8ArrayFromSelf
+  bytes: Schema.Uint8Array
 })
 export type Fault = typeof Fault.Type
 

@@ -11,7 +11,7 @@ export interface Platform {
   readonly start: (assignment: Assignment) => ThreadHandle
 }
 
-export class ThreadPlatform extends Context.Reference<ThreadPlatform>()("synod/internal/ThreadPlatform", {
+export const ThreadPlatform = Context.Reference("synod/internal/ThreadPlatform", {
   defaultValue: (): Platform => ({
     channel: () => new MessageChannel(),
     start: (assignment) =>
@@ -20,4 +20,4 @@ export class ThreadPlatform extends Context.Reference<ThreadPlatform>()("synod/i
         transferList: [assignment.port]
       })
   })
-}) {}
+})

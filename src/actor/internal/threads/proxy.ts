@@ -1,12 +1,12 @@
 /** The actor that stands for one on a worker thread. See `control.ts`. */
 import * as Cause from "effect/Cause"
-import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import * as Causes from "../../../edition/Causes.js"
-import { tagOf } from "../../../edition/Schemas.js"
+import * as Causes from "../../../fibers/Causes.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import { tagOf } from "../../../network/codec/tree/Schemas.js"
 import { ActorTerminated } from "../../ActorError.js"
 import type { Address, Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"
@@ -53,13 +53,13 @@ const start = (self: Self<never>, module: string, behavior: string): Effect.Effe
     const { instance } = cell
     const onChange = () => cell.note(new Note(() => cell.instance === instance ? changed : undefined))
     const thread = yield* Thread.start(cell, { module, behavior }, onChange)
-    const proxy = new Proxy(self, cell, thread, yield* Deferred.await(thread.ready))
+    const proxy = new Proxy(self, cell, thread, yield* Microtask.awaitDeferred(thread.ready))
     yield* Effect.addFinalizer((exit) => Effect.sync(() => proxy.onEnd(exit)))
     return proxy
   })
 
 const crashOf = (exit: Exit.Exit<unknown, unknown>): Reason | undefined =>
-  exit._tag === "Failure" && !Cause.isInterruptedOnly(exit.cause) ? { _tag: "Failed", cause: exit.cause } : undefined
+  exit._tag === "Failure" && !Cause.hasInterruptsOnly(exit.cause) ? { _tag: "Failed", cause: exit.cause } : undefined
 
 class Proxy {
   private hasStopped = false
@@ -79,7 +79,7 @@ class Proxy {
   pass(message: Tagged): Effect.Effect<unknown> {
     const { current: entry } = this.cell
     if (!isRequest(message) && !isAsked(entry)) {
-      return Effect.as(Effect.zipRight(this.actor.offer(message) ?? Effect.void, this.confirm()), this)
+      return Effect.as(Effect.andThen(this.actor.offer(message) ?? Effect.void, this.confirm()), this)
     }
     if (isAsked(entry) && entry.isWanted()) this.current = { ask: entry, reason: undefined }
     const { current } = this

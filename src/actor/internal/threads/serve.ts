@@ -3,13 +3,13 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
 import * as Random from "effect/Random"
+import * as References from "effect/References"
 import type * as Scope from "effect/Scope"
 import process from "node:process"
 import { type MessagePort, parentPort } from "node:worker_threads"
+import { buildFresh } from "../../../fibers/Instances.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { layerWorkers } from "../../../network/Network.js"
 import { SpawnError } from "../../ActorError.js"
 import type { Reason } from "../../DeathWatch.js"
@@ -60,8 +60,8 @@ export const serveOn = (
   behavior: Served,
   loaded: Effect.Effect<unknown> = Effect.void
 ): Effect.Effect<void> =>
-  Effect.catchAllCause(
-    Effect.zipRight(loaded, Effect.scoped(serve(parent, assignment, behavior))),
+  Effect.catchCause(
+    Effect.andThen(loaded, Effect.scoped(serve(parent, assignment, behavior))),
     (cause) => Effect.sync(() => reportTo(parent)({ _tag: "Failed", fault: faultOf(cause, classes) }))
   )
 
@@ -69,12 +69,12 @@ const serve = (parent: MessagePort, assignment: Assignment, behavior: Served) =>
   Effect.gen(function*() {
     const { counts, node, port, proxy, shutdownMillis } = assignment
     const report = reportTo(parent)
-    const network = yield* Layer.build(layerWorkers({ node, peers: { [proxy.node]: port } }))
+    const network = yield* buildFresh(layerWorkers({ node, peers: { [proxy.node]: port } }))
     // the proxy logs the crashes
-    const service = yield* Logger.withMinimumLogLevel(makeLocal({ node }), LogLevel.None)
+    const service = yield* Effect.provideService(makeLocal({ node }), References.MinimumLogLevel, "None")
     const system = systemBehind(service)
     // the actors of a node and of its threads share the lanes of a session, which their incarnations name
-    system.incarnations = yield* Random.nextIntBetween(0, 2 ** 52)
+    system.incarnations = yield* Random.nextIntBetween(0, 2 ** 52, { halfOpen: true })
     const remote = yield* Effect.provide(connect(system, { ...link, nodes: [proxy.node] }), network)
     // all other nodes are behind that of the proxy; a thread that this one starts adds its own connection
     system.remote = { peer: () => remote.peer(proxy.node) }
@@ -100,7 +100,7 @@ const serve = (parent: MessagePort, assignment: Assignment, behavior: Served) =>
     } as const
     const { arrivals, directory } = remote.peer(proxy.node)!
     // without the listings, the actor would find nobody and publish to nobody
-    yield* Effect.async<void>((resume) => directory.whenKnown(1, () => resume(Effect.void)))
+    yield* Microtask.callback<void>((resume) => directory.whenKnown(1, () => resume(Effect.void)))
     const commands = new Commands(parent, directory)
     let address = proxy
     const ref = yield* system.spawn(undefined, { ...behavior, definition: actor.definition }, options, (cell) => {
@@ -114,36 +114,36 @@ const serve = (parent: MessagePort, assignment: Assignment, behavior: Served) =>
       arrivals.onArrival = actor.gate.onArrival
       system.refs.add(textOf(proxy), cell)
     }).pipe(
-      Effect.catchAll((error) =>
+      Effect.catch((error) =>
         error instanceof SpawnError && error.cause !== undefined ? Effect.failCause(error.cause) : Effect.fail(error)
       ),
       Effect.provide(Context.make(ActorSystem, service))
     )
-    yield* Effect.forkScoped(Effect.map(system.await(ref), () => report({ _tag: "Changed" })))
+    yield* Microtask.forkScoped(Effect.map(system.await(ref), () => report({ _tag: "Changed" })))
     report({ _tag: "Ready", address, exportsErrors: classes.size > builtIn.size })
-    actor.close = yield* Deferred.await(commands.close)
+    actor.close = yield* Microtask.awaitDeferred(commands.close)
   })
 
 /** The requests that the actor has forwarded. Their answers pass through the thread, so it outlives the actor. */
 class Forwards {
   private readonly open = new Set<Ask>()
-  private readonly isEmpty = Effect.unsafeMakeLatch(true)
+  private readonly isEmpty = new Microtask.Latch(true)
 
   /** `release` lets the proxy terminate. */
   constructor(private readonly release: Effect.Effect<void>) {}
 
   readonly add = (ask: Ask): void => {
     this.open.add(ask)
-    this.isEmpty.unsafeClose()
+    this.isEmpty.closeUnsafe()
     onLeave(ask, () => {
-      if (this.open.delete(ask) && this.open.size === 0) this.isEmpty.unsafeOpen()
+      if (this.open.delete(ask) && this.open.size === 0) this.isEmpty.openUnsafe()
     })
   }
 
   /** Waits until each has ended, and its answer has left. */
   readonly finish = Effect.suspend(() => {
     if (this.open.size === 0) return Effect.void
-    return this.release.pipe(Effect.zipRight(this.isEmpty.await), Effect.zipRight(Effect.yieldNow()))
+    return this.release.pipe(Effect.andThen(this.isEmpty.await), Effect.andThen(Microtask.yieldNow))
   })
 }
 
@@ -155,7 +155,7 @@ class Commands {
 
   constructor(private readonly parent: MessagePort, directory: Directory) {
     parent.on("message", (command: Command) => {
-      if (command._tag === "Close") return Deferred.unsafeDone(this.close, Effect.succeed(command))
+      if (command._tag === "Close") return Deferred.doneUnsafe(this.close, Effect.succeed(command))
       directory.whenKnown(command.changes, this.waiting.get(command.number)!)
       this.waiting.delete(command.number)
     })
@@ -170,7 +170,7 @@ class Commands {
   readonly enlist = (list: List): Effect.Effect<void, never, Scope.Scope> =>
     Effect.suspend(() => {
       const number = ++this.numbers
-      const enlisted = Effect.async<void>((resume) => {
+      const enlisted = Microtask.callback<void>((resume) => {
         this.waiting.set(number, () => resume(Effect.void))
         reportTo(this.parent)({ _tag: "Enlist", number, list })
       })

@@ -69,7 +69,7 @@ export const backup = remote("write one moment of all services into a file, whil
 
 /** The file is good even if this fails. */
 const confirm = (api: Api) =>
-  Effect.catchAll(api.call("confirmBackup", {}), ({ message }) =>
+  Effect.catch(api.call("confirmBackup", {}), ({ message }) =>
     Effect.sync(() => {
       printNote(safe(`The backup is complete, but \`status\` and the metrics may not show it: ${message}`))
     }))

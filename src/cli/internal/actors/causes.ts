@@ -4,7 +4,7 @@ import type { CauseGroup } from "../../../cluster/contract/actors/data.js"
 import { isDeclared } from "../../../cluster/contract/actors/groups.js"
 import { type Causes, causesOf, filterOf, titleOf } from "../../../cluster/contract/actors/troubles.js"
 import { printedCommand } from "../../../cluster/input/printedCommand.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Durations from "../../../time/Durations.js"
 import type { Api } from "./connection.js"
 import { safe, time, word } from "./text.js"
 

@@ -2,18 +2,19 @@
  * How `synod actors` reaches the nodes of an application. A read goes to one node after the other. A change goes to the
  * next node only if the last one cannot have received it.
  */
-import * as HttpBody from "@effect/platform/HttpBody"
-import type * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
-import type { HttpClientResponse } from "@effect/platform/HttpClientResponse"
-import type * as UrlParams from "@effect/platform/UrlParams"
 import * as Effect from "effect/Effect"
-import * as ParseResult from "effect/ParseResult"
+import * as HttpBody from "effect/http/HttpBody"
+import type * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientRequest from "effect/http/HttpClientRequest"
+import type { HttpClientResponse } from "effect/http/HttpClientResponse"
+import type * as UrlParams from "effect/http/UrlParams"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { type Input, type Name, type Output, type Route, routes } from "../../../cluster/contract/actors/api.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as OldStream from "../../../old/Stream.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import { status } from "../../Output.js"
 import {
@@ -62,9 +63,9 @@ export const connect = (given: Given & { readonly timeout: number }): Effect.Eff
         const endpoint = endpoints[0]!
         return request(http, endpoint, route, input).pipe(
           Effect.flatMap((response) => read(response, endpoint.url)),
-          Effect.timeoutFail({ duration, onTimeout }),
+          Effect.timeoutOrElse({ duration, orElse: () => Effect.failSync(onTimeout) }),
           Effect.raceFirst(showWait(endpoint.url)),
-          Effect.catchAll((error): Effect.Effect<A, Problem> => {
+          Effect.catch((error): Effect.Effect<A, Problem> => {
             const reasons = [...earlier, explain(endpoint.url, error)]
             const message = reasons.join("; ")
             if (mistakes.includes(error._tag)) return new BadInput({ message })
@@ -86,7 +87,9 @@ export const connect = (given: Given & { readonly timeout: number }): Effect.Eff
           routes[name],
           input,
           (response) =>
-            typeof success === "string" ? response.text : Effect.flatMap(response.json, Schema.decodeUnknown(success))
+            typeof success === "string"
+              ? response.text
+              : Effect.flatMap(response.json, Schema.decodeUnknownEffect(success))
         )
         return output as Effect.Effect<Output<N>, Problem> // the Schema of the route has decoded it
       },
@@ -97,7 +100,7 @@ export const connect = (given: Given & { readonly timeout: number }): Effect.Eff
               _tag: "Cut",
               message: "the download broke off; see the log of the node"
             })),
-            Stream.timeoutFail(onTimeout, duration),
+            OldStream.timeoutFail(onTimeout, duration),
             Stream.mapError((error) => new CheckFailed({ message: explain(url, error) }))
           )))
     }
@@ -106,7 +109,7 @@ export const connect = (given: Given & { readonly timeout: number }): Effect.Eff
 /** A backup is a read, unless it seals the store. A stale one means the replica of one node. */
 const isForAnyNode = (route: Route, input: unknown): boolean =>
   route.method === "GET" ||
-  (route === routes.backup && Predicate.isRecord(input) && input["seal"] !== true && input["stale"] !== true)
+  (route === routes.backup && Predicate.isObject(input) && input["seal"] !== true && input["stale"] !== true)
 
 const mistakes = ["BadRequest", "Unauthorized", "Forbidden", "NotFound", "TooLarge"]
 const refusals = ["Conflict", "StepFailed", "Unavailable", "Foreign"]
@@ -124,7 +127,7 @@ const endpointOf = (text: string): Effect.Effect<Endpoint, BadInput> => {
     : Effect.succeed({ url: url.origin + url.pathname.replace(/\/+$/, ""), token })
 }
 
-const decodeFailure = Schema.decodeUnknown(Schema.Struct({ _tag: Schema.String, message: Schema.String }))
+const decodeFailure = Schema.decodeUnknownEffect(Schema.Struct({ _tag: Schema.String, message: Schema.String }))
 
 const request = (
   http: HttpClient.HttpClient,
@@ -134,7 +137,7 @@ const request = (
 ): Effect.Effect<HttpClientResponse, Failure> =>
   Effect.gen(function*() {
     const encoded = yield* Effect.mapError(
-      Schema.encodeUnknown(route.input)(input),
+      Schema.encodeUnknownEffect(route.input)(input),
       ({ message }) => ({ _tag: "BadRequest", message })
     )
     const plain = route.method === "GET"
@@ -154,7 +157,7 @@ const request = (
 const foreign = "the answer is not from the API of durable actors"
 
 const explain = (url: string, error: Failure): string => {
-  const isForeign = ParseResult.isParseError(error) || foreignStatusOf(error) !== undefined
+  const isForeign = Schema.isSchemaError(error) || foreignStatusOf(error) !== undefined
   return `${url}: ${safe(isForeign ? foreign : error._tag === "Forbidden" ? error.message : reasonOf(error))}`
 }
 
@@ -163,5 +166,5 @@ const showWait = (url: string): Effect.Effect<never> =>
     const line = status()
     let seconds = 0
     const show = Effect.sync(() => line.show(`waiting for ${url}: ${++seconds} s`))
-    return Effect.ensuring(Effect.forever(Effect.delay(show, 1_000)), Effect.sync(line.done))
+    return Effect.ensuring(Microtask.forever(Effect.delay(show, 1_000)), Effect.sync(line.done))
   })

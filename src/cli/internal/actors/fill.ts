@@ -34,7 +34,7 @@ export const fill = (plan: Plan, backup: Pieces, summary: Summary): Step =>
     const earliest = (manifest?.takenAt ?? 0) - marginMillis
     if ((yield* Clock.currentTimeMillis) < earliest) return yield* Effect.fail({ message: slowClock("the backup") })
     if (manifest === undefined || manifest.services.length === 0) {
-      return yield* Effect.zipRight(inFolder(Marks.markRestore), importActors(inFolder(Marks.unmarkRestore)))
+      return yield* Effect.andThen(inFolder(Marks.markRestore), importActors(inFolder(Marks.unmarkRestore)))
     }
     const message = obstacleOf(plan, manifest)
     if (message !== undefined) return yield* Effect.fail({ message })

@@ -1,5 +1,5 @@
 /** The options that narrow the lists of executions and of dead letters. */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { executionStatuses, executionTroubles } from "../../../cluster/contract/actors/executions.js"
 import * as Options from "../arguments/inputs.js"
 import { choice, integer } from "../arguments/options.js"
@@ -18,7 +18,7 @@ const moment = (name: string, timeIn: typeof startIn, what: string) =>
             JSON.stringify(text)
           }`
         )
-        : Either.right(millis)
+        : Result.succeed(millis)
     }),
     Options.withDefault(undefined),
     Options.withDescription(what)

@@ -1,11 +1,12 @@
 /** Repairs all that match the filters of a list: it shows a preview, asks, and then goes through the pages at a rate. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import process from "node:process"
 import { createInterface } from "node:readline"
 import { defaultRate, type Group, RepairPass, type Tally } from "../../../cluster/contract/actors/RepairPass.js"
 import type { RepairItem, RepairPage } from "../../../cluster/contract/actors/repairs.js"
 import { participles } from "../../../cluster/contract/actors/repairTexts.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import * as Output from "../../Output.js"
 import * as Options from "../arguments/inputs.js"
@@ -30,7 +31,7 @@ export const again = Options.text("again").pipe(
     const millis = zonedTimeIn(text)
     return millis === undefined
       ? Options.refuse(`--again is a time with its zone, such as 2027-01-31T09:00Z; got ${JSON.stringify(text)}`)
-      : Either.right(millis)
+      : Result.succeed(millis)
   }),
   Options.withDefault(undefined),
   Options.withDescription("with filters: also those that got this repair and had failed again by this time")
@@ -42,13 +43,15 @@ export const nameOrFilters = <Name, Filters extends object>(
   filters: Options.Input<Filters>
 ): Options.Input<{ readonly name: Name } | { readonly filters: Filters }> =>
   Options.all({ name: Options.withDefault(undefined)(name), filters }).pipe(
-    Options.parse((given): Either.Either<{ name: Name } | { filters: Filters }, Options.Problem> => {
+    Options.parse((given): Result.Result<{ name: Name } | { filters: Filters }, Options.Problem> => {
       const isFiltered = Object.values(given.filters).some((value) => value !== undefined)
       if (given.name !== undefined) {
-        return isFiltered ? Options.refuse("give a name or filters, and not both") : Either.right({ name: given.name })
+        return isFiltered
+          ? Options.refuse("give a name or filters, and not both")
+          : Result.succeed({ name: given.name })
       }
       return isFiltered
-        ? Either.right({ filters: given.filters })
+        ? Result.succeed({ filters: given.filters })
         : Options.refuse(`${name.described[0]!.name} is missing. For many, give filters such as --cause`)
     })
   )
@@ -110,7 +113,7 @@ const run = Effect.fnUntraced(function*(pass: RepairPass, { call }: Many, onPage
 
 /** The end of the input, and Ctrl-C, mean no. */
 const ask = (question: string): Effect.Effect<boolean> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     const terminal = createInterface({ input: process.stdin, output: process.stderr })
     let isYes = false
     terminal.once("close", () => resume(Effect.succeed(isYes)))

@@ -31,7 +31,7 @@ export const status = remote(
     Effect.gen(function*() {
       const overview = yield* countedOverview(api)
       const health = yield* api.call("health", {})
-      const members = yield* Effect.catchAll(api.call("members", {}), ({ message }) => Effect.succeed(message))
+      const members = yield* Effect.catch(api.call("members", {}), ({ message }) => Effect.succeed(message))
       const found = problemsOf({ overview, health, members })
       const warnings = strict ? [] : found.filter(({ kind }) => kind === "warning")
       const problems = found.filter((one) => !warnings.includes(one)).map(({ text }) => text)
@@ -214,7 +214,7 @@ export const due = remote(
       ["KEY OR COMMAND TO STOP IT", "ACTOR", "DUE", "MESSAGE"],
       dueRow
     ).pipe(
-      Effect.zipRight(api.call("overview", {})),
+      Effect.andThen(api.call("overview", {})),
       Effect.map(({ hosts }) => {
         for (const line of inboxLines(hosts, 0)) Output.printNote(`${line}. ${inboxAdvice}`)
         const backlogs = hosts.flatMap((host) => host.report?.backlogs ?? []).filter(({ task }) => task !== undefined)

@@ -1,7 +1,6 @@
 /** Verifies, reads and restores a backup of an application, and recovers a database. */
 import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
 import process from "node:process"
 import { nameOf } from "../../../cluster/input/files.js"
 import type { ActorArchiveError } from "../../../cluster/internal/backup/error.js"
@@ -63,7 +62,7 @@ export const restore = ({ file, json, ...given }: OfFile & Target) =>
     // the other actions start faster without the stores
     const { fill } = yield* Effect.promise(() => import("./fill.js"))
     yield* fill(plan, pieces, summary).pipe(
-      Logger.withMinimumLogLevel(LogLevel.None),
+      Effect.provideService(References.MinimumLogLevel, "None"),
       Effect.mapError((error) => {
         // the advice of such an error is for a node that starts
         const reason = error instanceof InvalidSettings
@@ -97,7 +96,7 @@ export const recover = ({ json, ...given }: Pick<OfFile & Target, "json" | "post
       catch: (cause) => new CheckFailed({ message: `install the peer dependency @effect/sql-pg: ${String(cause)}` })
     })
     const isPaused = yield* recoverDatabase(store).pipe(
-      Logger.withMinimumLogLevel(LogLevel.None),
+      Effect.provideService(References.MinimumLogLevel, "None"),
       Effect.mapError(({ message }) => new CheckFailed({ message: `cannot recover ${databaseOf(store)}: ${message}` }))
     )
     report(json, { paused: isPaused }, [

@@ -102,7 +102,7 @@ const stateOf = ({ state: value }: ActorRow, manifests: Manifests) => {
 }
 
 const manifestsIn = (pieces: Pieces) =>
-  Stream.runFold(rowsOf(pieces, "schemas"), new Map<string, Manifest>(), (manifests, rows) => {
+  Stream.runFold(rowsOf(pieces, "schemas"), () => new Map<string, Manifest>(), (manifests, rows) => {
     for (const [key, value] of rows) {
       const [found] = key.startsWith("format/") ? readable(() => manifest.decode(value)) : []
       if (found !== undefined) manifests.set(key, found)

@@ -1,7 +1,7 @@
 /** Lets one action of `synod admin` serve the nodes of an application and those of `synod node`, whose APIs differ. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import { routes } from "../../../cluster/contract/actors/api.js"
 import { BadInput } from "../../Errors.js"
 import type { Action } from "../arguments/actions.js"
@@ -64,7 +64,7 @@ export const forAnyNode = (isApplication: Detector, application: Action, server:
       const foreign = (isOfApplication ? onlyIn(server, application) : onlyIn(application, server))
         .find(({ name }) => given.options.has(name))
       if (foreign === undefined) {
-        return Either.getOrElse(
+        return Result.getOrElse(
           isOfApplication ? ofApplication : ofServer,
           ({ line }) => new BadInput({ message: line })
         )
@@ -74,7 +74,7 @@ export const forAnyNode = (isApplication: Detector, application: Action, server:
         : "applications, and none was found there"
       return new BadInput({ message: `--${foreign.name} is only for ${kind}` })
     }
-    return Either.flatMap(ofApplication, () => Either.map(detect, Effect.flatMap(run)))
+    return Result.flatMap(ofApplication, () => Result.map(detect, Effect.flatMap(run)))
   }
   return { summary: application.summary, run: { ...Options.none, described, read } }
 }

@@ -1,6 +1,6 @@
 /** `synod admin backup FILE` copies the whole store into a file. */
-import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
+import * as HttpClientRequest from "effect/http/HttpClientRequest"
 import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"
 import { existsSync } from "node:fs"

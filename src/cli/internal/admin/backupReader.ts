@@ -1,12 +1,11 @@
 /** Reads a backup, and checks all of it. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"
 import { asUtf8, nameOf } from "../../../cluster/input/files.js"
 import type { ActorArchiveError } from "../../../cluster/internal/backup/error.js"
 import type { Pieces } from "../../../cluster/internal/backup/open.js"
-import * as Sides from "../../../edition/Sides.js"
 import type { Head } from "../../../server/backupFormat.js"
 import { foreign, readHead, readLine } from "../../../server/backupFormat.js"
 import type { Sink } from "../../../services/key-value/internal/bootstrap.js"
@@ -104,8 +103,8 @@ export class Reader {
     if (this.isOver) return text.trim() === "" ? undefined : `line ${this.count}: follows the end of the backup`
     if (this.head === undefined) {
       const head = readHead(text)
-      if (Either.isLeft(head)) return Sides.left(head)
-      this.head = Sides.right(head)
+      if (Result.isFailure(head)) return head.failure
+      this.head = head.success
       this.hash.update(bytes)
       this.sink.begin({ begun: this.head.begun, revision: this.head.revision })
       return undefined

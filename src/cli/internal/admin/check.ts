@@ -3,10 +3,9 @@
  * nothing.
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { basename, join } from "node:path"
 import { reasonOf } from "../../../cluster/input/systemErrors.js"
-import * as Sides from "../../../edition/Sides.js"
 import { fileIn } from "../../../services/consensus/internal/replica/disk/lmdb/check.js"
 import { journal, readIdentity } from "../../../services/key-value/internal/identityFile.js"
 import type { Inspected, Owner } from "../../../services/key-value/internal/inspection.js"
@@ -50,16 +49,16 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
         let repeats = 0
         const look = Effect.gen(function*() {
           const before = yield* step(() => fingerprint(files))
-          const found = yield* Effect.either(inspect({ ...owner, isRunning: earlier !== undefined }))
-          const isSettled = Either.isRight(found) || (Sides.left(found) === earlier && ++repeats >= 2) ||
+          const found = yield* Effect.result(inspect({ ...owner, isRunning: earlier !== undefined }))
+          const isSettled = Result.isSuccess(found) || (found.failure === earlier && ++repeats >= 2) ||
             before === (yield* step(() => fingerprint(files)))
-          if (Either.isLeft(found)) earlier = Sides.left(found)
+          if (Result.isFailure(found)) earlier = found.failure
           return { found, isSettled }
         })
         const { found, isSettled } = yield* Effect.repeat(look, { until: (one) => one.isSettled, times: attempts - 1 })
         if (!isSettled) yield* refuse("a running member keeps changing it; stop the member, or check a copy")
-        if (Either.isLeft(found)) return yield* failed(Sides.left(found), owner)
-        return { owner, found: Sides.right(found) }
+        if (Result.isFailure(found)) return yield* failed(found.failure, owner)
+        return { owner, found: found.success }
       })
     const names = yield* step(() => readdir(folder))
     const journals = yield* step(() => otherJournals(folder, names))
@@ -68,7 +67,7 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
     }
     const store = names.includes(journal)
       ? yield* read(journal, (owner) =>
-        Effect.zipRight(
+        Effect.andThen(
           Effect.mapError(readIdentity(folder), ({ message }) => message),
           inspect({ ...owner, directory: folder })
         ))

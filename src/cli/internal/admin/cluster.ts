@@ -1,9 +1,8 @@
 /** The actions of `synod admin` on a running cluster. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type * as Api from "../../../cluster/contract/api.js"
 import { pathProblem } from "../../../cluster/contract/terms.js"
-import * as Sides from "../../../edition/Sides.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"
 import { table } from "../output/table.js"
@@ -43,10 +42,10 @@ export const status = (endpoints: ReadonlyArray<Endpoint>, json: boolean): Effec
 /** Shows the members of the cluster. Only the leader knows how far the others are, so its answer is preferred. */
 export const members = (endpoints: ReadonlyArray<Endpoint>, json: boolean) =>
   Effect.gen(function*() {
-    const seen = yield* Effect.forEach(endpoints, ({ api }) => Effect.either(api.status), {
+    const seen = yield* Effect.forEach(endpoints, ({ api }) => Effect.result(api.status), {
       concurrency: "unbounded"
     })
-    const found = seen.filter(Either.isRight).map(Sides.right)
+    const found = seen.filter(Result.isSuccess).map(({ success }) => success)
     const best = found.find(({ role }) => role === "leader") ?? found[0] ??
       (yield* askAny(endpoints, ({ api }) => api.status))
     if (json) return printJson({ node: best.node, leader: best.leader, term: best.term, members: best.members })

@@ -1,12 +1,12 @@
 /** How `synod admin` reaches the members of a cluster: their endpoints, the token and the certificates. */
-import * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientRequest from "effect/http/HttpClientRequest"
 import * as Option from "effect/Option"
-import type * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
+import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import process from "node:process"
@@ -17,13 +17,12 @@ import { readPrivate, tokenFileOf } from "../../../cluster/input/userFiles.js"
 import { mistakeIn } from "../../../core/internal/certificates.js"
 import { isExposed, isLoopbackHost } from "../../../core/internal/exposure.js"
 import { entriesOf, unwrapped, variableIn } from "../../../core/internal/settingText.js"
-import { timeOfDay } from "../../../edition/Clocks.js"
-import { clientOf } from "../../../edition/HttpAgents.js"
-import { type HttpError, isHttpError, isTransport, statusOf } from "../../../edition/HttpErrors.js"
 import { Unreadable } from "../../../server/client/internal/failures.js"
+import { type HttpError, isHttpError, isTransport, statusOf } from "../../../server/client/internal/httpErrors.js"
 import { requests } from "../../../server/client/internal/requests.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
+import { clientOf } from "./httpAgents.js"
 
 const file = (name: string, what: string) => Options.text(name).pipe(Options.withDescription(what), Options.optional)
 
@@ -102,7 +101,11 @@ export const httpOf = (given: Given): Effect.Effect<HttpClient.HttpClient, BadIn
       return yield* new BadInput({ message: "--cert and --key belong together: give both, or neither" })
     }
     const texts = { ca: Option.getOrUndefined(ca), cert: Option.getOrUndefined(cert), key: Option.getOrUndefined(key) }
-    const mistake = mistakeIn({ createPrivateKey, X509Certificate }, texts, timeOfDay(Clock.make()))
+    const mistake = mistakeIn(
+      { createPrivateKey, X509Certificate },
+      texts,
+      Clock.Clock.defaultValue().currentTimeMillisUnsafe()
+    )
     if (mistake !== undefined) {
       const { part, problem } = mistake
       return yield* new BadInput({ message: `--${part}: ${Option.getOrElse(given[part], () => "")}: ${problem}` })
@@ -134,7 +137,7 @@ const generatedTokenAt = (text: string): string | undefined => {
   const url = URL.parse(text)
   if (url === null || !isLoopbackHost(url.hostname)) return undefined
   const port = Number(url.port || (url.protocol === "https:" ? 443 : 80))
-  return Either.getOrUndefined(Either.try(() => readPrivate(tokenFileOf({ host: url.hostname, port }))))
+  return Result.getOrUndefined(Result.try(() => readPrivate(tokenFileOf({ host: url.hostname, port }))))
 }
 
 const originOf = (text: string): Effect.Effect<string, BadInput> => {
@@ -161,7 +164,7 @@ const tokenOf = (name: Option.Option<string>): Effect.Effect<string | undefined,
 /** Everything with which a request can fail. */
 export type Failure =
   | HttpError
-  | ParseResult.ParseError
+  | Schema.SchemaError
   | Unreadable
   | { readonly _tag: string; readonly message: string }
 
@@ -177,7 +180,7 @@ const isElsewhere = (error: Failure): boolean => error._tag === "Unavailable" ||
 /** Whether there was no connection. */
 export const isUnsent = (error: Failure): boolean => {
   const cause = isUnanswered(error) ? error.cause : undefined
-  return Predicate.isRecord(cause) && (cause["syscall"] === "connect" || cause["syscall"] === "getaddrinfo" ||
+  return Predicate.isObject(cause) && (cause["syscall"] === "connect" || cause["syscall"] === "getaddrinfo" ||
     /^(ECONNREFUSED|EPROTO)$|CERT|^UNABLE_TO_/.test(String(cause["code"])))
 }
 
@@ -229,7 +232,7 @@ export const askAny = <A, E extends Failure>(
   ask: (endpoint: Endpoint) => Effect.Effect<A, E>
 ): Effect.Effect<A, BadInput | CheckFailed> => {
   const [first, ...others] = endpoints
-  return Effect.catchAll(
+  return Effect.catch(
     ask(first!), // `connect` returns at least one
     (error) => others.length > 0 && isElsewhere(error) ? askAny(others, ask) : Effect.fail(explain(first!.url, error))
   )

@@ -55,7 +55,7 @@ export const restore = (file: string, options: Options): Effect.Effect<void, Bad
       (sink) => Effect.filterOrFail(readBackup(file, pieces, sink), (again) => again.sha256 === sha256, () => changed)
     )
     const backup = { sha256, revision, members: nodes.toSorted() }
-    yield* fillFolder(data, Effect.zipRight(write, writeIdentity(join(data, unfinished), { backup })))
+    yield* fillFolder(data, Effect.andThen(write, writeIdentity(join(data, unfinished), { backup })))
     if (json) return printJson({ data, node, cluster, nodes, keys, revision })
     printLine(`${data}: ${keys} keys at revision ${revision}, for ${node} of the new cluster ${cluster}`)
     if (head.log !== undefined && head.log.unconfirmed > 0) printLine(unconfirmedNote(head.log.unconfirmed))
@@ -86,14 +86,14 @@ const fillFolder = (
       for (const name of [journal, unfinished]) await removeAll(join(data, name))
     }
     const fill = step(() => clear().then(() => nodeFileSystem.mkdir(temporary))).pipe(
-      Effect.zipRight(write),
+      Effect.andThen(write),
       Effect.provide(Storage.layerFile({ directory: temporary })),
       Effect.mapError((error) =>
         error instanceof BadInput || error instanceof CheckFailed
           ? error
           : new CheckFailed({ message: `--data: ${error.message}` })
       ),
-      Effect.zipRight(step(async () => {
+      Effect.andThen(step(async () => {
         await nodeFileSystem.rename(join(temporary, journal), join(data, journal))
         await syncDirectory(nodeFileSystem, data)
         await removeAll(temporary)

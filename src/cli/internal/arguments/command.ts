@@ -1,6 +1,6 @@
 /** A command of `synod`: what it takes, and what it does. Options and arguments may be in any order. */
 import type * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type { Described, Given, Input, Problem, Values } from "./inputs.js"
 import { all, boolean, flagOf, refuse, text } from "./inputs.js"
 import { suggestion } from "./nearest.js"
@@ -11,7 +11,7 @@ export interface Command<E = unknown> {
   readonly summary: string
   readonly described: ReadonlyArray<Described>
   /** Returns what the command does with its words, or why it refuses them. */
-  readonly read: (given: Given) => Either.Either<Effect.Effect<void, E>, Problem>
+  readonly read: (given: Given) => Result.Result<Effect.Effect<void, E>, Problem>
 }
 
 export const make = <const R extends { readonly [field: string]: Input<unknown> }, E>(
@@ -26,9 +26,9 @@ export const make = <const R extends { readonly [field: string]: Input<unknown> 
     summary,
     described: input.described,
     read: (given) =>
-      Either.flatMap(input.read(given), (values) => {
+      Result.flatMap(input.read(given), (values) => {
         const [stray] = given.words
-        return stray === undefined ? Either.right(run(values)) : refuse(`${name} takes no ${JSON.stringify(stray)}`)
+        return stray === undefined ? Result.succeed(run(values)) : refuse(`${name} takes no ${JSON.stringify(stray)}`)
       })
   }
 }
@@ -55,7 +55,7 @@ export const sorted = (
   name: string,
   described: ReadonlyArray<Described>,
   words: ReadonlyArray<string>
-): Either.Either<Given, Problem> => {
+): Result.Result<Given, Problem> => {
   const known = new Map(
     [...common, ...described].flatMap((input) => input.kind === "option" ? [[flagOf(input.name), input]] : [])
   )
@@ -83,5 +83,5 @@ export const sorted = (
     }
     options.set(option.name, [...options.get(option.name) ?? [], value])
   }
-  return Either.right({ options, words: [...rest, ...words.slice(end + 1)] })
+  return Result.succeed({ options, words: [...rest, ...words.slice(end + 1)] })
 }

@@ -4,11 +4,9 @@
  * An input is data for the help and a function that reads it. Loading a library for this took most of the time of a
  * short command.
  */
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import type { Pipeable } from "effect/Pipeable"
-import { pipeArguments } from "effect/Pipeable"
-import * as Sides from "../../../edition/Sides.js"
+import { type Pipeable, pipeArguments } from "effect/Pipeable"
+import * as Result from "effect/Result"
 
 /** An option or an argument, as the help shows it. */
 export interface Described {
@@ -36,7 +34,7 @@ export interface Given {
 
 export interface Input<A> extends Pipeable {
   readonly described: ReadonlyArray<Described>
-  readonly read: (given: Given) => Either.Either<A, Problem>
+  readonly read: (given: Given) => Result.Result<A, Problem>
 }
 
 const make = <A>(described: Input<A>["described"], read: Input<A>["read"]): Input<A> => ({
@@ -48,9 +46,9 @@ const make = <A>(described: Input<A>["described"], read: Input<A>["read"]): Inpu
 })
 
 /** Refuses a value with this line. */
-export const refuse = (line: string): Either.Either<never, Problem> => Either.left({ _tag: "Invalid", line })
+export const refuse = (line: string): Result.Result<never, Problem> => Result.fail({ _tag: "Invalid", line })
 
-const missing = (line: string): Either.Either<never, Problem> => Either.left({ _tag: "Missing", line })
+const missing = (line: string): Result.Result<never, Problem> => Result.fail({ _tag: "Missing", line })
 
 /** How people write an option. */
 export const flagOf = (name: string): string => `${name.length === 1 ? "-" : "--"}${name}`
@@ -68,34 +66,34 @@ export const text = (name: string): Input<string> =>
   make([optionOf(name, "text")], ({ options }) => {
     const [value, ...others] = options.get(name) ?? []
     if (value === undefined) return missing(`${flagOf(name)} is missing`)
-    return others.length === 0 ? Either.right(value) : refuse(`${flagOf(name)} is given ${others.length + 1} times`)
+    return others.length === 0 ? Result.succeed(value) : refuse(`${flagOf(name)} is given ${others.length + 1} times`)
   })
 
 /** An option without a value. `--json false` is the same as no option. */
 export const boolean = (name: string): Input<boolean> =>
-  make([optionOf(name, undefined)], ({ options }) => Either.right(options.get(name)?.at(-1) === "true"))
+  make([optionOf(name, undefined)], ({ options }) => Result.succeed(options.get(name)?.at(-1) === "true"))
 
 /** The next argument. */
 export const argument = (name: string): Input<string> =>
   make([{ kind: "argument", name, value: undefined, text: "", isRepeated: false }], ({ words }) => {
     const word = words.shift()
-    return word === undefined ? missing(`${name} is missing`) : Either.right(word)
+    return word === undefined ? missing(`${name} is missing`) : Result.succeed(word)
   })
 
 /** Takes nothing. */
-export const none: Input<undefined> = make([], () => Either.right(undefined))
+export const none: Input<undefined> = make([], () => Result.succeed(undefined))
 
 export const map = <A, B>(f: (value: A) => B) => (self: Input<A>): Input<B> =>
-  make(self.described, (given) => Either.map(self.read(given), f))
+  make(self.described, (given) => Result.map(self.read(given), f))
 
 /** Reads the value further, or refuses it. */
-export const parse = <A, B>(f: (value: A) => Either.Either<B, Problem>) => (self: Input<A>): Input<B> =>
-  make(self.described, (given) => Either.flatMap(self.read(given), f))
+export const parse = <A, B>(f: (value: A) => Result.Result<B, Problem>) => (self: Input<A>): Input<B> =>
+  make(self.described, (given) => Result.flatMap(self.read(given), f))
 
 export const withDefault = <const B>(value: B) => <A>(self: Input<A>): Input<A | B> =>
-  make(self.described, (given): Either.Either<A | B, Problem> => {
+  make(self.described, (given): Result.Result<A | B, Problem> => {
     const read = self.read(given)
-    return Either.isLeft(read) && Sides.left(read)._tag === "Missing" ? Either.right(value) : read
+    return Result.isFailure(read) && read.failure._tag === "Missing" ? Result.succeed(value) : read
   })
 
 export const optional = <A>(self: Input<A>): Input<Option.Option<A>> =>
@@ -114,7 +112,7 @@ export const repeated = <A>(self: Input<A>): Input<ReadonlyArray<A>> =>
   make(self.described.map((described) => ({ ...described, isRepeated: true })), ({ options, words }) => {
     const [{ kind, name } = { kind: "argument", name: "" }] = self.described
     const values = kind === "argument" ? words.splice(0) : options.get(name) ?? []
-    return Either.all(
+    return Result.all(
       values.map((value) => self.read({ options: new Map([[name, [value]]]), words: [value] }))
     )
   })
@@ -122,7 +120,7 @@ export const repeated = <A>(self: Input<A>): Input<ReadonlyArray<A>> =>
 /** Refuses an empty list. */
 export const atLeastOne = <A>(self: Input<ReadonlyArray<A>>): Input<ReadonlyArray<A>> =>
   self.pipe(
-    parse((values) => values.length === 0 ? missing(`${self.described[0]!.name} is missing`) : Either.right(values))
+    parse((values) => values.length === 0 ? missing(`${self.described[0]!.name} is missing`) : Result.succeed(values))
   )
 
 /** What is read from each input of a record. */
@@ -133,10 +131,10 @@ export const all = <const R extends { readonly [field: string]: Input<unknown> }
   make(
     Object.values(inputs).flatMap(({ described }) => described),
     (given) =>
-      Either.map(
-        Either.all(
+      Result.map(
+        Result.all(
           Object.entries(inputs).map(([field, input]) =>
-            Either.map(input.read(given), (value) => [field, value] as const)
+            Result.map(input.read(given), (value) => [field, value] as const)
           )
         ),
         (fields) => Object.fromEntries(fields) as Values<R> // each field has the value of its input

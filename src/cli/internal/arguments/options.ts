@@ -1,5 +1,5 @@
 /** Options whose errors are one line with the name of the option and the given value. */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type { Input } from "./inputs.js"
 import { parse, refuse, text, withValue } from "./inputs.js"
 
@@ -13,7 +13,7 @@ export const integer = (
     parse((text) => {
       const value = /^-?\d{1,16}$/.test(text) ? Number(text) : NaN
       return value >= min && value <= max
-        ? Either.right(value)
+        ? Result.succeed(value)
         : refuse(`--${name} must be an integer from ${min} to ${max}, got ${JSON.stringify(text)}`)
     })
   )
@@ -28,7 +28,7 @@ export const decimal = (
     parse((text) => {
       const value = /^-?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text) ? Number(text) : NaN
       return value >= min && value <= max
-        ? Either.right(value)
+        ? Result.succeed(value)
         : refuse(`--${name} must be a number from ${min} to ${max}, got ${JSON.stringify(text)}`)
     })
   )
@@ -41,7 +41,7 @@ export const choice = <const A extends string>(name: string, choices: ReadonlyAr
       const found = choices.find((word) => word === text)
       return found === undefined
         ? refuse(`--${name} is one of ${choices.join(", ")}; got ${JSON.stringify(text)}`)
-        : Either.right(found)
+        : Result.succeed(found)
     })
   )
 
@@ -63,7 +63,7 @@ export const bytes = (
       const scale = prefix === "" && suffix === "" ? unit : base ** (units[prefix.toLowerCase()] ?? 0)
       const value = Math.floor(Number(digits) * scale)
       return value >= min && value <= max
-        ? Either.right(value)
+        ? Result.succeed(value)
         : refuse(`--${name} must be a size from ${min} to ${max} bytes, such as 64M or 1G, got ${JSON.stringify(text)}`)
     })
   )

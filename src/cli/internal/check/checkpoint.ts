@@ -124,7 +124,7 @@ export const read = ({ file, option }: Output, check: string): Effect.Effect<Che
     },
     catch: (error) => error
   }).pipe(
-    Effect.catchAll((error) =>
+    Effect.catch((error) =>
       error instanceof Error && "code" in error && error.code === "ENOENT"
         ? Effect.succeed(undefined)
         : new BadInput({ message: `${option}: ${file}: ${reasonOf(error)}` })

@@ -1,9 +1,10 @@
 /** Runs the search of `synod check` in parts, between which it takes random runs, handles signals and saves its state. */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Limits, Report } from "../../../lab/checker/Checker.js"
 import { Refusal } from "../../../lab/checker/Checker.js"
 import { onlyByRuns } from "../../../lab/checker/internal/vacuity.js"
+import * as Durations from "../../../time/Durations.js"
 import type { CheckFailed } from "../../Errors.js"
 import { BadInput } from "../../Errors.js"
 import { printNote } from "../../Output.js"
@@ -97,7 +98,7 @@ export const explore = (
         yield* refusing(subject.save) // refuses a state that cannot be kept, before the search
       }
     }
-    yield* Effect.forkScoped(Effect.map(stopSignal, () => isStopped = true))
+    yield* Microtask.forkScoped(Effect.map(stopSignal, () => isStopped = true))
     const until = (millis: number) => {
       const turnEnd = Math.min(end, now() + millis)
       return () => {

@@ -1,11 +1,12 @@
 /** Checks a model on several threads. Each thread builds the same model. */
 import * as Effect from "effect/Effect"
 import { Worker } from "node:worker_threads"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Report, Settings } from "../../../lab/checker/Checker.js"
 import { Refusal } from "../../../lab/checker/Checker.js"
 import type { Port, Running } from "../../../lab/checker/Workers.js"
 import { WorkerDied } from "../../../lab/checker/Workers.js"
+import * as Durations from "../../../time/Durations.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { stopSignal } from "../process/signals.js"
 import { watching } from "./progress.js"
@@ -41,9 +42,9 @@ export const together = (
     const line = watching(now, running.progress, isQuiet)
     const show = Effect.sync(line.look)
     const stop = Effect.sync(() => running.stop())
-    yield* Effect.forkScoped(Effect.forever(Effect.delay(show, progressMillis)))
-    yield* Effect.forkScoped(Effect.zipRight(stopSignal, stop))
-    if (Number.isFinite(budgetMillis)) yield* Effect.forkScoped(Effect.zipRight(Durations.sleep(budgetMillis), stop))
+    yield* Microtask.forkScoped(Microtask.forever(Effect.delay(show, progressMillis)))
+    yield* Microtask.forkScoped(Effect.andThen(stopSignal, stop))
+    if (Number.isFinite(budgetMillis)) yield* Microtask.forkScoped(Effect.andThen(Durations.sleep(budgetMillis), stop))
     const report = yield* Effect.tryPromise({ try: () => running.report, catch: failure })
     line.done()
     return report

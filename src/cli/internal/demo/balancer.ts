@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { type AddressInfo, connect, createServer, type Socket } from "node:net"
 import { pipeline } from "node:stream"
+import * as Microtask from "../../../fibers/Microtask.js"
 
 const host = "127.0.0.1"
 
@@ -29,7 +30,7 @@ export const balance = (ports: ReadonlyArray<number>) =>
       forward(client, ports.length)
     })
     yield* Effect.acquireRelease(
-      Effect.async<void>((resume) => {
+      Microtask.callback<void>((resume) => {
         server.on("error", (error) => resume(Effect.die(error))).listen(0, host, () => resume(Effect.void))
       }),
       () =>

@@ -5,7 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Prng from "../../../core/Prng.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Durations from "../../../time/Durations.js"
 import { type BankProcess, type Order, pausedBy, type Setup, start as startProcess } from "./bankProcess.js"
 
 const opening = 100
@@ -63,7 +63,7 @@ class Bank {
       Effect.flatMap((answer) => {
         if (answer !== null) return Effect.succeed(answer)
         this.repeated++
-        return Effect.zipRight(Durations.sleep(50), this.execute(order))
+        return Effect.andThen(Durations.sleep(50), this.execute(order))
       })
     )
   }
@@ -79,7 +79,7 @@ class Bank {
   }
 
   client(seed: number, index: number, { count, first }: Group): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const random = Prng.make(seed, `client ${index}`)
       for (let n = 0; !this.isClosing; n++) {
         const [payer, distance] = [random.below(count), 1 + random.below(Math.max(1, count - 1))]
@@ -93,7 +93,7 @@ class Bank {
   }
 
   auditor({ count, first }: Group, tell: Story["tell"]): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const accounts = Array.from({ length: count }, (_, i) => String(first + i))
       const right = count * opening
       while (!this.isClosing) {
@@ -111,7 +111,7 @@ class Bank {
   }
 
   /** Waits for the transfers and audits of one phase. */
-  readonly progress: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly progress: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const [transfers, audits] = [this.transfers + transfersInPhase, this.audits + auditsInPhase * this.groups]
     while (this.transfers < transfers || this.audits < audits) yield* Durations.sleep(20)
   })
@@ -174,7 +174,7 @@ export const play = ({ accounts, seed, setups, tell }: Story, start = startProce
     }
   })
 
-type Report = Effect.Effect.Success<ReturnType<typeof play>>
+type Report = Effect.Success<ReturnType<typeof play>>
 
 /** Returns what makes the demo a failure, or undefined if everything held. */
 export const complaint = ({ audits, deposited, total, wrongAccounts, wrongAudits }: Report): string | undefined => {

@@ -1,9 +1,7 @@
 /** A process of `synod demo bank`: a replica with files, which hosts accounts and executes the orders of its parent. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
-import * as Runtime from "effect/Runtime"
+import * as References from "effect/References"
 import * as Schema from "effect/Schema"
 import process from "node:process"
 import * as Actor from "../../../actor/Actor.js"
@@ -69,7 +67,7 @@ const block = (millis: number): void => void Atomics.wait(new Int32Array(new Sha
 const { directory, node, peers, secret }: Setup = JSON.parse(process.env["SYNOD_DEMO"]!)
 
 const serve = Effect.gen(function*() {
-  const fork = Runtime.runFork(yield* Effect.runtime<DurableActors.DurableActors>())
+  const fork = Effect.runForkWith(yield* Effect.context<DurableActors.DurableActors>())
   process.on("message", (instruction: Instruction) => {
     if ("blockMillis" in instruction) return block(instruction.blockMillis)
     const [number, order] = instruction
@@ -90,6 +88,8 @@ const layer = DurableActors.layer([Account]).pipe(
 )
 
 process.on("disconnect", () => process.exit(1))
-Effect.runPromise(Logger.withMinimumLogLevel(Effect.provide(serve, layer), LogLevel.None)).catch((error: unknown) => {
-  process.stderr.write(`${String(error)}\n`, () => process.exit(1))
-})
+Effect.runPromise(Effect.provideService(Effect.provide(serve, layer), References.MinimumLogLevel, "None")).catch(
+  (error: unknown) => {
+    process.stderr.write(`${String(error)}\n`, () => process.exit(1))
+  }
+)

@@ -4,8 +4,9 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import process from "node:process"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Address } from "../../../network/Network.js"
+import * as Durations from "../../../time/Durations.js"
 import { CheckFailed } from "../../Errors.js"
 import { startChild } from "./child.js"
 
@@ -60,25 +61,25 @@ export const start = (setup: Setup): Effect.Effect<BankProcess, never, Scope.Sco
     const waiting = new Map<number, (answer: number | null) => void>()
     let count = 0
     child.on("message", ([number, answer]: Receipt) => {
-      if (number === 0) Deferred.unsafeDone(ready, Exit.void)
+      if (number === 0) Deferred.doneUnsafe(ready, Exit.void)
       waiting.get(number)?.(answer)
       waiting.delete(number)
     })
     const failure = (output: string) =>
       new CheckFailed({ message: `the process of ${setup.node} did not start: ${output}` })
     child.on("close", () => {
-      Deferred.unsafeDone(ready, Effect.flatMap(ended, failure))
+      Deferred.doneUnsafe(ready, Effect.flatMap(ended, failure))
       for (const answer of waiting.values()) answer(null)
     })
     return {
       pid: child.pid,
       execute: (order) =>
-        Effect.async((resume) => {
+        Microtask.callback((resume) => {
           if (!child.connected) return resume(Effect.succeed(null))
           waiting.set(++count, (answer) => resume(Effect.succeed(answer)))
           child.send([count, order], (error) => error !== null && resume(Effect.succeed(null)))
         }),
-      ready: Deferred.await(ready),
+      ready: Microtask.awaitDeferred(ready),
       pause: (millis) =>
         Effect.gen(function*() {
           if (pausedBy === "SIGSTOP") child.kill("SIGSTOP")

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { type ChildProcess, fork, type ForkOptions } from "node:child_process"
+import * as Microtask from "../../../fibers/Microtask.js"
 
 export interface Child {
   readonly child: ChildProcess
@@ -18,16 +19,16 @@ export const startChild = (program: string | URL, options: ForkOptions): Effect.
   Effect.acquireRelease(
     Effect.sync((): Child => {
       const child = fork(program, { ...options, stdio: ["ignore", "pipe", "pipe", "ipc"] })
-      const closed = Effect.unsafeMakeLatch()
+      const closed = new Microtask.Latch()
       let output = ""
       const record = (text: unknown) => output = (output + String(text)).slice(-keptCharacters)
       child.stdout?.on("data", record)
       child.stderr?.on("data", record)
-      child.on("error", record).on("close", () => closed.unsafeOpen())
+      child.on("error", record).on("close", () => closed.openUnsafe())
       return {
         child,
         ended: Effect.map(closed.await, () => output),
-        kill: Effect.zipRight(Effect.sync(() => child.kill("SIGKILL")), closed.await)
+        kill: Effect.andThen(Effect.sync(() => child.kill("SIGKILL")), closed.await)
       }
     }),
     ({ kill }) => kill

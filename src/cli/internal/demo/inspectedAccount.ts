@@ -5,7 +5,7 @@ import * as Schema from "effect/Schema"
 import * as Actor from "../../../actor/Actor.js"
 import * as DurableActor from "../../../durable/actors/DurableActor.js"
 
-const amount = Schema.Int.pipe(Schema.positive())
+const amount = Schema.Int.pipe(Schema.check(Schema.isGreaterThan(0)))
 
 export class Open extends Actor.Message("Open", { branch: Schema.String, amount }) {}
 class Deposit extends Actor.Message("Deposit", { from: Schema.String, amount }) {}
@@ -23,7 +23,7 @@ class Mail extends Actor.Message("Mail", { email: Schema.String, balance: Schema
 
 const State = Schema.Struct({
   branch: Schema.String,
-  status: Schema.Literal("open", "frozen"),
+  status: Schema.Literals(["open", "frozen"]),
   balance: Schema.Int,
   bookings: Schema.Int
 })
@@ -38,7 +38,7 @@ export const Account = DurableActor.make("Account", {
   messages: [Balance, Deposit, Transfer, Open, Freeze, Unfreeze, CheckCredit, Subscribe],
   private: [Statement],
   jobs: [Mail],
-  jobOptions: { Mail: { retry: Schedule.union(Schedule.exponential("500 millis"), Schedule.spaced("10 seconds")) } },
+  jobOptions: { Mail: { retry: Schedule.min([Schedule.exponential("500 millis"), Schedule.spaced("10 seconds")]) } },
   // deposits are independent, so one that fails becomes a dead letter and holds back no other
   order: "relaxed",
   state: State,

@@ -1,10 +1,7 @@
 /** `synod demo bank --inspect`: three nodes in this process, steady transfers, and three accounts in trouble. */
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
-import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
 import * as Scope from "effect/Scope"
 import { formatAddress } from "../../../cluster/input/address.js"
 import * as Prng from "../../../core/Prng.js"
@@ -12,7 +9,9 @@ import * as ActorAdmin from "../../../durable/actors/ActorAdmin.js"
 import * as ActorNode from "../../../durable/actors/ActorNode.js"
 import * as DurableActor from "../../../durable/actors/DurableActor.js"
 import * as DurableActors from "../../../durable/actors/DurableActors.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import { buildFresh } from "../../../fibers/Instances.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Durations from "../../../time/Durations.js"
 import { CheckFailed } from "../../Errors.js"
 import type { Story } from "./bank.js"
 import type { Setup } from "./bankProcess.js"
@@ -40,7 +39,7 @@ const transfer = (from: string, to: string, amount: number) =>
   Effect.flatMap(DurableActor.ref(Account, from), (ref) => DurableActor.ask(ref, new Transfer({ to, amount })))
 
 const start = ({ directory, node, peers, secret }: Setup) =>
-  Layer.build(ActorNode.layer([Account], {
+  buildFresh(ActorNode.layer([Account], {
     id: node,
     data: directory,
     peers: Object.fromEntries(Object.entries(peers).map(([id, address]) => [id, formatAddress(address)])),
@@ -50,7 +49,7 @@ const start = ({ directory, node, peers, secret }: Setup) =>
   })).pipe(Effect.tap((context) => Effect.provide(DurableActors.ready, context)))
 
 const client = (random: Prng.Prng, accounts: number) =>
-  Effect.forever(Effect.gen(function*() {
+  Microtask.forever(Effect.gen(function*() {
     const parties = [customer(random.below(accounts)), shops[random.below(1 + random.below(shops.length))]!]
     const payer = random.below(2)
     // the visitor may have paused the account
@@ -61,7 +60,7 @@ const client = (random: Prng.Prng, accounts: number) =>
 const causeTroubles = Effect.gen(function*() {
   yield* transfer("carol", "bakery", 450)
   const carol = yield* DurableActor.ref(Account, "carol")
-  yield* Effect.forkScoped(Effect.ignore(DurableActor.execute(carol, new CheckCredit(), { timeout: patience })))
+  yield* Microtask.forkScoped(Effect.ignore(DurableActor.execute(carol, new CheckCredit(), { timeout: patience })))
   yield* execute("dave", new Freeze())
   yield* transfer("erin", "dave", 2_500)
   yield* execute("erin", new Subscribe({ email: "erin.example" }))
@@ -72,11 +71,10 @@ const causeTroubles = Effect.gen(function*() {
 export const open = ({ accounts, seed, setups, tell }: Story) =>
   Effect.gen(function*() {
     // the nodes stop together, because the last one would wait for a majority
-    const all = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.parallel)
+    const all = yield* Scope.fork(yield* Effect.scope, "parallel")
     const [first] = yield* Effect.forEach(
       setups,
-      (setup) =>
-        Effect.flatMap(Scope.fork(all, ExecutionStrategy.sequential), (own) => Scope.extend(start(setup), own)),
+      (setup) => Effect.flatMap(Scope.fork(all, "sequential"), (own) => Scope.provide(start(setup), own)),
       { concurrency: "unbounded" }
     )
     tell(`three nodes share the accounts; opening them for ${accounts} customers`)
@@ -85,12 +83,15 @@ export const open = ({ accounts, seed, setups, tell }: Story) =>
       const opening = (n: number) => new Open({ branch: branches[n % branches.length]!, amount: 100_000 })
       yield* Effect.forEach(ids, (id, n) => execute(id, opening(n)), { concurrency: 256, discard: true })
       yield* causeTroubles
-      for (let n = 0; n < clients; n++) yield* Effect.forkScoped(client(Prng.make(seed, `client ${n}`), accounts))
+      for (let n = 0; n < clients; n++) yield* Microtask.forkScoped(client(Prng.make(seed, `client ${n}`), accounts))
       return yield* ActorAdmin.serve({ http: "127.0.0.1:0" })
     }).pipe(Effect.provide(first!))
   }).pipe(
     Effect.mapError(({ message }) => new CheckFailed({ message: `the bank did not open: ${message}` })),
     // the variables of this shell may name a real store
-    Effect.withConfigProvider(ConfigProvider.fromMap(new Map())),
-    Logger.withMinimumLogLevel(LogLevel.None)
+    Effect.provideService(
+      ConfigProvider.ConfigProvider,
+      ConfigProvider.fromEnvRecord(Object.fromEntries(new Map()), { preserveEmptyStrings: true })
+    ),
+    Effect.provideService(References.MinimumLogLevel, "None")
   )

@@ -4,7 +4,8 @@ import { randomBytes } from "node:crypto"
 import { join } from "node:path"
 import process from "node:process"
 import { plainName } from "../../../core/internal/settingText.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Durations from "../../../time/Durations.js"
 import { CheckFailed } from "../../Errors.js"
 import { freePorts } from "../process/ports.js"
 import { balance } from "./balancer.js"
@@ -86,6 +87,6 @@ export const open = ({ folder, setups, tell }: Stage) =>
       /** The process to which the clients are connected. */
       gateway: () => servers[shop.chosen()]!,
       /** Starts each process again that ends. */
-      supervise: Effect.forEach(setups, (_, at) => Effect.forever(revive(at)), { concurrency: "unbounded" })
+      supervise: Effect.forEach(setups, (_, at) => Microtask.forever(revive(at)), { concurrency: "unbounded" })
     }
   })

@@ -3,21 +3,21 @@ import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { randomBytes } from "node:crypto"
 import path from "node:path"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Durations from "../../../time/Durations.js"
 import { CheckFailed } from "../../Errors.js"
 import { printLine, status } from "../../Output.js"
 import { freePorts } from "../process/ports.js"
 import { stopSignal } from "../process/signals.js"
 import { scopedFolder } from "./folders.js"
 
-export type Stage = Effect.Effect.Success<ReturnType<typeof prepare>>
+export type Stage = Effect.Success<ReturnType<typeof prepare>>
 
 const ids = ["a", "b", "c"]
 const deadline = "5 minutes"
 
-export const inTime = Effect.timeoutFail({
+export const inTime = Effect.timeoutOrElse({
   duration: deadline,
-  onTimeout: () => new CheckFailed({ message: `the demo did not end within ${deadline}` })
+  orElse: () => Effect.fail(new CheckFailed({ message: `the demo did not end within ${deadline}` }))
 })
 
 export const prepare = (name: string, json: boolean) =>

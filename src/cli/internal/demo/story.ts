@@ -7,12 +7,12 @@ import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { KeyValueInput, Value } from "../../../lab/consistency/Specification.js"
 import type { FaultControl } from "../../../network/FaultInjection.js"
 import type { OutcomeUnknown, Status, Unavailable } from "../../../services/consensus/ReplicatedStateMachine.js"
 import type { KeyValueService } from "../../../services/key-value/KeyValue.js"
+import * as Durations from "../../../time/Durations.js"
 import { CheckFailed } from "../../Errors.js"
 import type { Execute, Outcome } from "./workload.js"
 import * as Workload from "./workload.js"
@@ -102,7 +102,7 @@ export const play = (
       ...options,
       endpoints: members.map(({ store }) => storeEndpoint(store, requestMillis))
     })
-    const clients = yield* Effect.forkScoped(workload.run)
+    const clients = yield* Microtask.forkScoped(workload.run)
     tell(`${first.id} leads; ${options.clients} clients get, put, compare and delete`)
     yield* Effect.sleep(options.pauseMillis)
 
@@ -136,7 +136,7 @@ export const play = (
     yield* Effect.sleep(options.pauseMillis)
 
     workload.stop()
-    yield* Effect.flatten(Fibers.exitOf(clients))
+    yield* Effect.flatten(Microtask.awaitFiber(clients))
     const result = yield* workload.audit(3)
     const restarts = yield* Effect.forEach(members, ({ store }) => store.replica.stats).pipe(
       Effect.map((stats) => stats.reduce((sum, { restarts }) => sum + restarts, 0))
@@ -170,7 +170,7 @@ const followLeaders = (members: ReadonlyArray<Member>): Effect.Effect<ReadonlySe
         Stream.runForEach(({ role, term }) =>
           Effect.sync(() => void (role === "leader" && leaders.add(`${term} ${id}`)))
         ),
-        Effect.forkScoped
+        Microtask.forkScoped
       )
     }
     return leaders
@@ -210,7 +210,7 @@ const cut = (members: ReadonlyArray<Member>, alone: Member) =>
     yield* Effect.forEach(members, ({ faults }) => faults.isolate(alone.id), { discard: true })
     return {
       heal: Effect.forEach(members, ({ faults }) => faults.heal, { discard: true }).pipe(
-        Effect.zipRight(lost),
+        Effect.andThen(lost),
         Effect.map((after) => after > before ? 1 : 0)
       )
     }

@@ -10,7 +10,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { Prng } from "../../../core/Prng.js"
 import * as Prngs from "../../../core/Prng.js"
-import * as Clocks from "../../../edition/Clocks.js"
+import { settlingClock } from "../../../fibers/testClock.js"
 import type { History, Recorder } from "../../../lab/consistency/History.js"
 import { makeRecorder } from "../../../lab/consistency/History.js"
 import type { KeyValueInput, Value } from "../../../lab/consistency/Specification.js"
@@ -143,11 +143,11 @@ export const make = (options: Options): Workload => {
   return {
     acknowledged: () => measured.counts.acknowledged,
     run: Effect.gen(function*() {
-      measured.started = yield* Clock.currentTimeNanos.pipe(
+      measured.started = yield* Clock.monotonicTimeNanos.pipe(
         Effect.map((nanos) => Math.round(Number(nanos) / 1e3) / 1e3)
       )
       yield* Effect.forEach(owners, (_, index) => client(index), { concurrency: "unbounded", discard: true })
-      const elapsedMillis = Number(yield* Clock.currentTimeNanos) / 1e6 - measured.started
+      const elapsedMillis = Number(yield* Clock.monotonicTimeNanos) / 1e6 - measured.started
       throughput = Math.round(measured.counts.acknowledged / Math.max(elapsedMillis, 1) * 1000)
     }),
     stop: () => {
@@ -173,8 +173,8 @@ class Measured {
   operate(process: number, execute: Execute, input: KeyValueInput): Effect.Effect<Outcome | undefined> {
     const { counts, latencies, recorder, started } = this
     return Effect.gen(function*() {
-      const clock = yield* Effect.clock
-      const millis = () => Math.round(Number(Clocks.monotonic(clock)) / 1e3) / 1e3 - started
+      const clock = yield* settlingClock
+      const millis = () => Math.round(Number(clock.monotonicTimeNanosUnsafe()) / 1e3) / 1e3 - started
       const from = millis()
       if (!recorder.invoke(process, input, from)) return undefined
       counts.operations++

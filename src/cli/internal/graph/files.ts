@@ -68,7 +68,7 @@ export const readGraph = (given: Asked): Effect.Effect<NamedGraph, BadInput> =>
 
 const read = <A>(file: string, reader: Reader<A>): Effect.Effect<A, BadInput> => {
   const attempt = <B>(step: () => B) => Effect.try({ try: step, catch: (error) => refusal(file, error) })
-  return Effect.zipRight(
+  return Effect.andThen(
     Stream.runForEach(readPieces(file), (bytes) => attempt(() => reader.push(bytes))),
     Effect.suspend(() => attempt(() => reader.finish()))
   )

@@ -5,11 +5,12 @@
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { randomBytes } from "node:crypto"
 import * as NodeId from "../../../core/NodeId.js"
+import { buildFresh } from "../../../fibers/Instances.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Address, NetworkService } from "../../../network/Network.js"
 import * as Network from "../../../network/Network.js"
 import type { Graph } from "../../../protocols/graph/Graph.js"
@@ -44,7 +45,7 @@ export const startNodes = (
   Effect.gen(function*() {
     const nodes = Array.from({ length: count }, (_, i) => NodeId.make(`n${i + 1}`))
     const between = yield* services[network](nodes, graph)
-    const storage = yield* Layer.build(Storage.layerMemory)
+    const storage = yield* buildFresh(Storage.layerMemory)
     const [first] = yield* Effect.forEach(
       nodes.slice(0, between.length),
       (node, i) =>
@@ -64,7 +65,7 @@ export const startNodes = (
 type Services = Effect.Effect<ReadonlyArray<NetworkService>, Network.NetworkListenError, Scope.Scope>
 
 const inMemory = (nodes: ReadonlyArray<NodeId.NodeId>): Services =>
-  Effect.map(Layer.build(Network.layerMemory()), (context) => {
+  Effect.map(buildFresh(Network.layerMemory()), (context) => {
     const one = Context.get(context, Network.Network)
     return nodes.map(() => one)
   })
@@ -78,7 +79,7 @@ const inThreads = (nodes: ReadonlyArray<NodeId.NodeId>, graph: Graph): Services 
       const told: Told = { node, nodes, graph, peers: ends.get(node)! }
       yield* nodeThread(new URL("./graphThread.js", import.meta.url), told)
     }
-    const context = yield* Layer.build(Network.layerWorkers({ node: first!, peers: ends.get(first!)! }))
+    const context = yield* buildFresh(Network.layerWorkers({ node: first!, peers: ends.get(first!)! }))
     return [Context.get(context, Network.Network)]
   })
 
@@ -88,16 +89,16 @@ const overTcp = (nodes: ReadonlyArray<NodeId.NodeId>): Services =>
     const secret = randomBytes(16).toString("hex")
     const addresses = yield* Effect.forEach(nodes, () => Deferred.make<Address>())
     const peers = Stream.fromIterable(nodes.map((node, i) => [node, addresses[i]!] as const)).pipe(
-      Stream.mapEffect(([node, address]) => Effect.map(Deferred.await(address), (at) => [node, at] as const))
+      Stream.mapEffect(([node, address]) => Effect.map(Microtask.awaitDeferred(address), (at) => [node, at] as const))
     )
     return yield* Effect.forEach(nodes, (node, i) =>
       Effect.map(
-        Layer.build(Network.layerTcp({
+        buildFresh(Network.layerTcp({
           cluster: "synod graph",
           secret,
           node,
           listen: { host: "127.0.0.1", port: 0 },
-          onListen: (address) => Deferred.unsafeDone(addresses[i]!, Effect.succeed(address)),
+          onListen: (address) => Deferred.doneUnsafe(addresses[i]!, Effect.succeed(address)),
           peers: {},
           newPeers: peers
         })),

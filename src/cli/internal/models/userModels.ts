@@ -86,7 +86,7 @@ export const chosen = <Tag extends Offer["_tag"]>(
     }
     return Effect.succeed((byDefault ?? first)[1])
   }).pipe(
-    Effect.catchAllDefect((error) => refuse(error instanceof Error ? error.message : String(error)))
+    Effect.catchDefect((error) => refuse(error instanceof Error ? error.message : String(error)))
   )
 }
 

@@ -1,13 +1,13 @@
 /** Runs a member with its HTTP server, from its start to the signal that stops it. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Secrets from "../../../cluster/http/secrets.js"
 import { cannotListen, formatAddress } from "../../../cluster/input/address.js"
 import { describeFolder, hasStore } from "../../../cluster/internal/storeFolder.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { NodeConfig } from "../../../server/config.js"
 import * as Server from "../../../server/http/server.js"
 import * as Member from "../../../server/member.js"
@@ -24,10 +24,10 @@ export const serve = (config: NodeConfig): Effect.Effect<void, BadInput | CheckF
   Effect.gen(function*() {
     // before the start, which may take long: the first process of a container has no other answer to a signal
     const asked = yield* Deferred.make<StopSignal>()
-    yield* Effect.forkScoped(Effect.intoDeferred(stopSignal, asked))
+    yield* Microtask.forkScoped(Deferred.into(stopSignal, asked))
     const hasStarted = yield* Deferred.make<void>()
     const givenUp = Effect.flatMap(
-      Deferred.await(asked),
+      Microtask.awaitDeferred(asked),
       (signal) =>
         Effect.flatMap(Deferred.isDone(hasStarted), (isRunning) => {
           if (isRunning) return Effect.never
@@ -49,9 +49,9 @@ const run = (
     const isNew = !hasStore(config.data)
     yield* Heap.tune
     const secrets = yield* Secrets.read({ ...config, memberTls: undefined }) // the network reads those of the members
-    const ofMember = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+    const ofMember = yield* Scope.fork(yield* Effect.scope, "sequential")
     const member = yield* Effect.mapError(
-      Scope.extend(Member.make(config), ofMember),
+      Scope.provide(Member.make(config), ofMember),
       (error) => refusal(config, error)
     )
     if (isNew) yield* Effect.logInfo(`${config.id} has created a store in ${describeFolder(config.data)}`)
@@ -82,7 +82,10 @@ const run = (
           formatAddress(server.address)
         }; data in ${config.data}`
     )
-    const signal = yield* Effect.raceFirst(Deferred.await(asked), Effect.raceFirst(stopped(member), outvoted(member)))
+    const signal = yield* Effect.raceFirst(
+      Microtask.awaitDeferred(asked),
+      Effect.raceFirst(stopped(member), outvoted(member))
+    )
     printNote(`synod: ${signal}: ${config.id} answers the requests in flight, and stops`)
     yield* shutDown(server, member.store.replica, Scope.close(ofMember, Exit.void))
   })
@@ -96,7 +99,7 @@ const stopped = ({ failure, store }: Member.Member): Effect.Effect<never, BadInp
     Stream.filter(({ role }) => role === "stopped"),
     Stream.take(1),
     Stream.runDrain,
-    Effect.zipRight(store.replica.status),
+    Effect.andThen(store.replica.status),
     Effect.flatMap(({ problem = "the node has stopped, and its log says why" }) =>
       new BadInput({ message: failure.error === undefined ? problem : `--data: ${failure.error.message}` })
     )

@@ -9,6 +9,7 @@ import { variableOf, type Variables } from "../../../cluster/internal/settings/s
 import { StoreChoice } from "../../../cluster/internal/settings/StoreChoice.js"
 import { asVariables, read, writtenAs, writtenIn } from "../../../cluster/internal/settings/written.js"
 import { checkFolder, describeFolder, hasStore, lostDisk } from "../../../cluster/internal/storeFolder.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { complete, type ConfigFile, type Given, type NodeConfig } from "../../../server/config.js"
 import { dataFolder } from "../../../server/dataFolder.js"
 import { BadInput } from "../../Errors.js"
@@ -64,6 +65,6 @@ export const configure = (
       choice.problems.push(refusalOfNewStore(`${describeFolder(data)} ${lack}`, ban, canJoin ? lostDisk("--join") : ""))
     }
     yield* refuse(choice.problems)
-    for (const warning of reading.warnings) yield* Effect.logWarning(warning)
+    for (const warning of reading.warnings) yield* ObservedLog.warning(warning)
     return meant
   })

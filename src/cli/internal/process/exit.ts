@@ -8,6 +8,7 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import process from "node:process"
 import { reasonOf } from "../../../cluster/input/systemErrors.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { CheckFailed } from "../../Errors.js"
 
 /** The reader of standard output has closed the pipe, as `head` does. The command ends without a message. */
@@ -25,7 +26,7 @@ export const endCommand = (why: Ending): void => {
 }
 
 /** Fails when the command must end. */
-export const ended: Effect.Effect<never, Ending> = Effect.async((resume) => {
+export const ended: Effect.Effect<never, Ending> = Microtask.callback((resume) => {
   const wake = (why: Ending): void => resume(Effect.fail(why))
   if (ending !== undefined) wake(ending)
   waiting.add(wake)

@@ -1,6 +1,7 @@
 /** Signals that ask a process to stop. */
 import * as Effect from "effect/Effect"
 import process from "node:process"
+import * as Microtask from "../../../fibers/Microtask.js"
 
 /**
  * A second signal within this time is the same request: `timeout` sends one to the process, and then one to its group.
@@ -13,7 +14,7 @@ export type StopSignal = (typeof signals)[number]
 let answeredAt = -Infinity
 
 /** Waits for a signal that asks to stop. A later one kills the process as usual. */
-export const stopSignal: Effect.Effect<StopSignal> = Effect.async((resume) => {
+export const stopSignal: Effect.Effect<StopSignal> = Microtask.callback((resume) => {
   const forget = () => {
     for (const signal of signals) process.off(signal, answer)
   }

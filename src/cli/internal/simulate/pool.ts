@@ -5,7 +5,8 @@
  */
 import * as Effect from "effect/Effect"
 import type { Worker } from "node:worker_threads"
-import { turn } from "../../../edition/time/EventLoop.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import { turn } from "../../../time/EventLoop.js"
 import { CheckFailed } from "../../Errors.js"
 
 /** Consecutive seeds. */
@@ -91,7 +92,7 @@ class Source<R extends Seeded> {
 }
 
 const onWorker = <R extends Seeded>(job: Job<R>, source: Source<R>, size: number): Effect.Effect<void, CheckFailed> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     const worker = job.startWorker()
     let isOver = false
     const failed = (why: string) =>

@@ -114,7 +114,7 @@ const keepShrunk = (request: Request, scenario: Opened, { after, before, beyond,
     ...(scenario.use(({ declared }) => declared === undefined) ? {} : { note: describeBeyond(beyond) })
   }))
 
-type Failure = Effect.Effect.Success<ReturnType<typeof keepShrunk>>
+type Failure = Effect.Success<ReturnType<typeof keepShrunk>>
 
 const describeSearch = ({ model, strategy }: Request, scenario: Opened, summary: Outcome): string => {
   const { countersAtWork: counters, events, failed, operations, seeds, seedsWithinModel } = summary

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { generateSecret } from "../../../cluster/input/userFiles.js"
 import * as NodeId from "../../../core/NodeId.js"
+import { buildFresh } from "../../../fibers/Instances.js"
 import * as Network from "../../../network/Network.js"
 import type { Datasets } from "../../../services/algorithms/Datasets.js"
 import { files } from "../../../services/algorithms/Datasets.js"
@@ -60,7 +61,7 @@ export const start = (shape: Shape, network: typeof networks[number]) =>
       return yield* serve(shape, first!, Network.layerWorkers({ node: NodeId.make(first!), peers: ends.get(first!)! }))
     }
     const layers = network === "tcp" ? yield* overTcp(nodes) : undefined
-    const shared = Layer.succeedContext(yield* Layer.build(Network.layerMemory()))
+    const shared = Layer.succeedContext(yield* buildFresh(Network.layerMemory()))
     const served = yield* Effect.forEach(nodes, (node, i) => serve(shape, node, layers?.[i] ?? shared))
     return served[0]!
   })
@@ -71,7 +72,7 @@ const serve = <E>(
   network: Layer.Layer<Network.Network, E>
 ) =>
   Effect.map(
-    Layer.build(Layer.provide(layerOf(shape, node), network)),
+    buildFresh(Layer.provide(layerOf(shape, node), network)),
     (context): DistributedSortService => Context.get(context, DistributedSort)
   )
 

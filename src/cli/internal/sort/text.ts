@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { readBytes, readPieces } from "../../../cluster/input/files.js"
 import { Utf8 } from "../../../cluster/input/Utf8.js"
+import * as OldStream from "../../../old/Stream.js"
 import type { RecordName } from "../../../protocols/sort/Kinds.js"
 import type { CheckFailed } from "../../Errors.js"
 import { BadInput } from "../../Errors.js"
@@ -33,7 +34,7 @@ const linesOf = (file: string, text: Utf8): Stream.Stream<ReadonlyArray<string>,
   readPieces(file, text).pipe(
     Stream.map((bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1")),
     Stream.concat(Stream.make("\n")),
-    Stream.mapAccum("", (begun, piece) => {
+    OldStream.mapAccum("", (begun, piece) => {
       const lines = `${begun}${piece}`.split("\n")
       const rest = lines.pop() ?? ""
       // the start of a longer line suffices to refuse it
@@ -49,7 +50,7 @@ export const toRecords = (
   Effect.gen(function*() {
     const length = yield* Stream.runFold(
       linesOf(file, new Utf8()),
-      0,
+      () => 0,
       (length, lines) => lines.reduce((most, line) => Math.max(most, line.length), length)
     )
     const width = keyBytes + Math.ceil(Math.min(length, longest) / 4) * 4

@@ -39,7 +39,7 @@ export interface Failure {
 /** What a request needs: nothing, any valid token, or a role without a prefix. */
 type Need = "nothing" | "token" | "read" | "write" | "backup" | "admin"
 
-type Any = Schema.Schema.AnyNoContext
+type Any = Schema.Codec<unknown, unknown>
 
 /** The input of GET is in the query, and that of POST is a JSON body. A string as `success` is a content type. */
 const route =
@@ -63,15 +63,23 @@ export const maxPageSize = 1_000
 const actor = { type: Text, id: Text }
 const page = {
   cursor: optional(Text),
-  limit: optional(Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, maxPageSize)))
+  limit: optional(
+    Schema.NumberFromString.pipe(
+      Schema.check(Schema.isInt()),
+      Schema.check(Schema.isBetween({ minimum: 1, maximum: maxPageSize }))
+    )
+  )
 }
-const Time = Schema.NumberFromString.pipe(Schema.finite())
+const Time = Schema.NumberFromString.pipe(Schema.check(Schema.isFinite()))
 const failures = { cause: optional(Text), since: optional(Time), until: optional(Time) }
 const bounds = { equals: optional(Text), prefix: optional(Text), from: optional(Text), to: optional(Text) }
 const seen = { ...execution, revision: optional(Text) }
 const restart = { ...execution, from: optional(Text), undone: optional(List(Text)), force: optional(Flag) }
 
-const Version = Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, Number.MAX_SAFE_INTEGER))
+const Version = Schema.NumberFromString.pipe(
+  Schema.check(Schema.isInt()),
+  Schema.check(Schema.isBetween({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER }))
+)
 const Probe = Struct({ status: Schema.Literal("ok") })
 const Health = Struct({ isLive: Flag, isReady: Flag, problems: List(Text) })
 const Changed = Struct({ changed: Flag })
@@ -106,7 +114,7 @@ export const routes = {
       idempotencyKey: optional(Text),
       trouble: optional(ExecutionTrouble),
       ...failures,
-      order: optional(Schema.Literal("newest", "status")),
+      order: optional(Schema.Literals(["newest", "status"])),
       ...page
     },
     ExecutionPage

@@ -5,14 +5,14 @@
 import * as Schema from "effect/Schema"
 import { ExecutionStatus, executionTroubles } from "./executions.js"
 
-const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, String: Text, Struct } = Schema
+const { Array: List, Boolean: Flag, NullOr, Number: Num, String: Text, Struct } = Schema
 const Json = NullOr(Text)
 const actor = { type: Text, id: Text }
 
 /** `cursor` continues the list, and is null at its end. */
-const pageOf = <A, I>(item: Schema.Schema<A, I>) => Struct({ items: List(item), cursor: NullOr(Text) })
+const pageOf = <A, I>(item: Schema.Codec<A, I>) => Struct({ items: List(item), cursor: NullOr(Text) })
 
-const firstOf = <A, I>(item: Schema.Schema<A, I>) => Struct({ items: List(item), isComplete: Flag })
+const firstOf = <A, I>(item: Schema.Codec<A, I>) => Struct({ items: List(item), isComplete: Flag })
 
 /** `counts[i]` durations were above the earlier bounds, and at most `bounds[i]` seconds. The last count has no bound. */
 const Histogram = Struct({ bounds: List(Num), counts: List(Num), sum: Num })
@@ -53,7 +53,7 @@ export type WaitingSend = typeof WaitingSend.Type
  */
 const OpenTransaction = Struct({
   id: NullOr(Text),
-  role: Literal("record", "lock"),
+  role: Schema.Literals(["record", "lock"]),
   actor: NullOr(Struct(actor)),
   seconds: Num,
   waiting: Num,
@@ -66,7 +66,7 @@ const CauseGroup = Struct({
   /** The filter `cause` of the lists takes it. It is null for the rest that has no room in a report. */
   id: NullOr(Text),
   /** `failed` stands for a declared error. */
-  trouble: Literal("blocked", "suspended", ...executionTroubles, "failed", "dead letter"),
+  trouble: Schema.Literals(["blocked", "suspended", ...executionTroubles, "failed", "dead letter"]),
   /** The workflow with the `status` of the executions, or the type of actors with the `tag` of the messages. */
   name: Text,
   status: NullOr(ExecutionStatus),
@@ -88,7 +88,7 @@ export const HostReport = Struct({
   /** The seconds since its start, on the monotonic clock. */
   uptime: Num,
   /** Its gauges and counters. */
-  figures: Schema.Record({ key: Text, value: Num }),
+  figures: Schema.Record(Text, Num),
   stepSeconds: Histogram,
   callSeconds: Histogram,
   busiest: List(Struct({ ...actor, ...ofTask, stepsPerSecond: Num })),
@@ -102,7 +102,7 @@ export const HostReport = Struct({
   transactions: List(OpenTransaction),
   /** The work that waits for a slot or a worker, by its class. The oldest come first. */
   backlogs: List(Struct({
-    kind: Literal("job", "workflow", "queue"),
+    kind: Schema.Literals(["job", "workflow", "queue"]),
     name: Text,
     ...ofTask,
     waiting: Num,
@@ -129,7 +129,7 @@ export type HostReport = typeof HostReport.Type
 const ServiceReport = Struct({
   name: Text,
   /** Where it keeps its data. A backup holds only the `actor store`. */
-  data: Literal("none", "own disk", "replicated", "shared log", "actor store"),
+  data: Schema.Literals(["none", "own disk", "replicated", "shared log", "actor store"]),
   isReady: Flag,
   isLive: Flag,
   problems: List(Text),
@@ -173,7 +173,7 @@ export const Overview = Struct({
 })
 export type Overview = typeof Overview.Type
 
-const Source = Literal("ask", "tell", "send", "reminder", "wake", "operator", "runtime")
+const Source = Schema.Literals(["ask", "tell", "send", "reminder", "wake", "operator", "runtime"])
 
 /** One attempt to handle a message. */
 const Step = Struct({
@@ -181,14 +181,14 @@ const Step = Struct({
   source: Source,
   tag: Text,
   seconds: Num,
-  outcome: Literal("succeeded", "failed", "crashed", "refused"),
+  outcome: Schema.Literals(["succeeded", "failed", "crashed", "refused"]),
   detail: NullOr(Text)
 })
 export type Step = typeof Step.Type
 
 /** What only the owner knows of an actor. */
 export const Activity = Struct({
-  status: Literal("asleep", "loading", "idle", "running", "waiting"),
+  status: Schema.Literals(["asleep", "loading", "idle", "running", "waiting"]),
   isPaused: Flag,
   /** Why the owner cannot run the actor. */
   problem: NullOr(Text),
@@ -277,7 +277,7 @@ export const DuePage = Struct({
     Struct({
       ...stored,
       ...actor,
-      kind: Literal("job", "reminder"),
+      kind: Schema.Literals(["job", "reminder"]),
       due: NullOr(Num),
       ...ofTask,
       execution: Schema.optional(DueExecution)
@@ -294,5 +294,5 @@ export const RowPage = pageOf(Struct({ key: Json, value: Json }))
 export type RowPage = typeof RowPage.Type
 
 /** The answer to a message, or its declared failure. */
-export const Answer = Struct({ outcome: Literal("succeeded", "failed"), json: Json })
+export const Answer = Struct({ outcome: Schema.Literals(["succeeded", "failed"]), json: Json })
 export type Answer = typeof Answer.Type

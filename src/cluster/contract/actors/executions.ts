@@ -1,7 +1,7 @@
 /** What an operator learns of the executions of workflows. Times are milliseconds since 1970. */
 import * as Schema from "effect/Schema"
 
-const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, optional, String: Text, Struct } = Schema
+const { Array: List, Boolean: Flag, NullOr, Number: Num, optional, String: Text, Struct } = Schema
 
 /** A list has this order, so that the executions which need an operator come first. */
 export const executionStatuses = [
@@ -16,13 +16,13 @@ export const executionStatuses = [
   "succeeded"
 ] as const
 
-export const ExecutionStatus = Literal(...executionStatuses)
+export const ExecutionStatus = Schema.Literals(executionStatuses)
 export type ExecutionStatus = typeof ExecutionStatus.Type
 
 /** A compensation has failed; it has a defect; or an activity keeps failing. */
 export const executionTroubles = ["compensation", "defect", "retries"] as const
 
-export const ExecutionTrouble = Literal(...executionTroubles)
+export const ExecutionTrouble = Schema.Literals(executionTroubles)
 export type ExecutionTrouble = typeof ExecutionTrouble.Type
 
 export const execution = { workflow: Text, executionId: Text }
@@ -30,7 +30,7 @@ const ExecutionName = Struct(execution)
 export type ExecutionName = typeof ExecutionName.Type
 
 /** `any` is the wait of `Workflow.suspend`, or stands for more waits than the execution stores. It has no name. */
-const Wait = Struct({ kind: Literal("signal", "sleep", "child", "activity", "any"), name: Text })
+const Wait = Struct({ kind: Schema.Literals(["signal", "sleep", "child", "activity", "any"]), name: Text })
 export type Wait = typeof Wait.Type
 
 const summary = {
@@ -53,7 +53,7 @@ const summary = {
   idempotencyKey: NullOr(Text),
   traceId: NullOr(Text),
   /** Whether a failed or suspended one has an error that it declares, or a defect. */
-  failureKind: NullOr(Literal("error", "defect")),
+  failureKind: NullOr(Schema.Literals(["error", "defect"])),
   /** True from the failure of a compensation until a retry or a dismissal. */
   needsAttention: Flag,
   /** A repair that names it is made only if the history is still the same. */
@@ -78,7 +78,7 @@ export type OldestWaits = typeof OldestWaits.Type
 const Span = Struct({
   /** The place of its first entry in the history. A wait for a signal that has not come has none. */
   position: NullOr(Num),
-  kind: Literal(
+  kind: Schema.Literals([
     "start",
     "activity",
     "sleep",
@@ -90,7 +90,7 @@ const Span = Struct({
     "resume",
     "compensate",
     "end"
-  ),
+  ]),
   name: Text,
   /** Only an activity that has ended has one. */
   attempt: NullOr(Num),
@@ -99,7 +99,9 @@ const Span = Struct({
    * execution has ended first, and `continued` if a later page may have its end.
    * A `detached` child does not report its end.
    */
-  outcome: NullOr(Literal("succeeded", "failed", "interrupted", "open", "abandoned", "continued", "detached")),
+  outcome: NullOr(
+    Schema.Literals(["succeeded", "failed", "interrupted", "open", "abandoned", "continued", "detached"])
+  ),
   /** Null if an earlier page has its beginning. */
   startedAt: NullOr(Num),
   endedAt: NullOr(Num),
@@ -111,7 +113,7 @@ const Span = Struct({
   json: NullOr(Text),
   child: NullOr(ExecutionName),
   /** Set for a `resume` that is a repair. `name` then is the step from which it has restarted. */
-  repair: optional(Literal("retry", "restart")),
+  repair: optional(Schema.Literals(["retry", "restart"])),
   /** True if a repair has set it aside, so that the body no longer sees it. */
   isSetAside: optional(Flag)
 })
@@ -132,11 +134,11 @@ export type ExecutionDescription = typeof ExecutionDescription.Type
 
 /** A compensation or another finalizer that has run. `after` is the last step before the body has added it. */
 const CompensationRun = Struct({
-  kind: Literal("compensation", "finalizer"),
+  kind: Schema.Literals(["compensation", "finalizer"]),
   after: NullOr(Text),
   /** It has also `failed` if all its steps have. */
-  outcome: Literal("succeeded", "failed"),
-  steps: List(Struct({ name: Text, outcome: Literal("succeeded", "failed") })),
+  outcome: Schema.Literals(["succeeded", "failed"]),
+  steps: List(Struct({ name: Text, outcome: Schema.Literals(["succeeded", "failed"]) })),
   /** True if its step has called an actor, and it has succeeded without calling any. */
   isInconclusive: optional(Flag)
 })
@@ -148,11 +150,11 @@ export const RestartPreview = Struct({
   from: NullOr(Text),
   steps: List(Struct({
     /** An `item` is one of a `DurableQueue`. The name of a child is `WORKFLOW/ID`. */
-    kind: Literal("activity", "child", "item", "signal"),
+    kind: Schema.Literals(["activity", "child", "item", "signal"]),
     name: Text,
-    outcome: Literal("succeeded", "failed", "abandoned"),
+    outcome: Schema.Literals(["succeeded", "failed", "abandoned"]),
     /** With `repeat` and `redo` it runs again. Only with `redo` do its calls of actors take effect again. */
-    action: Literal("keep", "repeat", "redo")
+    action: Schema.Literals(["keep", "repeat", "redo"])
   })),
   /** In the order in which they have run. */
   compensations: List(CompensationRun),

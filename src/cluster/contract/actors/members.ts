@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema"
 
 const Member = Schema.Struct({
   node: Schema.String,
-  role: Schema.Literal("voter", "learner", "leaving"),
+  role: Schema.Literals(["voter", "learner", "leaving"]),
   isLeader: Schema.Boolean,
   isConnected: Schema.NullOr(Schema.Boolean),
   lag: Schema.NullOr(Schema.Number),

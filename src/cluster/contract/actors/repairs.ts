@@ -3,11 +3,11 @@ import * as Schema from "effect/Schema"
 import { ExecutionStatus, ExecutionTrouble } from "./executions.js"
 import { taskFilters } from "./tasks.js"
 
-const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, optional, String: Text, Struct } = Schema
+const { Array: List, Boolean: Flag, NullOr, Number: Num, optional, String: Text, Struct } = Schema
 
 export const maxRepairsPerPage = 100
 
-const Time = Num.pipe(Schema.finite())
+const Time = Num.pipe(Schema.check(Schema.isFinite()))
 
 const failures = { cause: optional(Text), since: optional(Time), until: optional(Time) }
 
@@ -18,11 +18,13 @@ const shared = {
   /** The `time` of the first page of the preview. What has failed or started later is left out. A repair requires it. */
   previewedAt: optional(Time),
   cursor: optional(Text),
-  limit: optional(Num.pipe(Schema.int(), Schema.between(1, maxRepairsPerPage)))
+  limit: optional(
+    Num.pipe(Schema.check(Schema.isInt()), Schema.check(Schema.isBetween({ minimum: 1, maximum: maxRepairsPerPage })))
+  )
 }
 
 export const executionRepairs = {
-  action: Literal("restart", "retry", "dismiss", "resume", "interrupt", "terminate", "signal"),
+  action: Schema.Literals(["restart", "retry", "dismiss", "resume", "interrupt", "terminate", "signal"]),
   status: optional(ExecutionStatus),
   workflow: optional(Text),
   version: optional(Num),
@@ -39,14 +41,14 @@ export const executionRepairs = {
   isError: optional(Flag)
 }
 
-export const deadLetterRepairs = { action: Literal("retry", "discard"), ...failures, ...shared }
+export const deadLetterRepairs = { action: Schema.Literals(["retry", "discard"]), ...failures, ...shared }
 
 export const taskRepairs = {
-  action: Literal("hurry", "retry", "cancel"),
+  action: Schema.Literals(["hurry", "retry", "cancel"]),
   ...taskFilters,
   ...shared,
   /** The `upTo` of the first page of the preview. Tasks that were added later are left out. A cancellation requires it. */
-  upTo: optional(Num.pipe(Schema.int()))
+  upTo: optional(Num.pipe(Schema.check(Schema.isInt())))
 }
 
 const RepairItem = Struct({
@@ -58,7 +60,7 @@ const RepairItem = Struct({
   causeId: NullOr(Text),
   cause: NullOr(Text),
   /** Only a preview has `ready`. With `unknown`, the repair may have been made. */
-  outcome: Literal("ready", "repaired", "skipped", "unknown"),
+  outcome: Schema.Literals(["ready", "repaired", "skipped", "unknown"]),
   /** Why it is skipped or unknown, or how it restarts. */
   detail: NullOr(Text),
   /** True if it is skipped because it has got this repair before. */

@@ -2,11 +2,11 @@
 import * as Schema from "effect/Schema"
 import { taskStates } from "./taskTexts.js"
 
-const { Array: List, Boolean: Flag, Literal, NullOr, Number: Num, optional, String: Text, Struct } = Schema
+const { Array: List, Boolean: Flag, NullOr, Number: Num, optional, String: Text, Struct } = Schema
 
 export type { TaskCount, TaskState } from "./taskTexts.js"
 
-const State = Literal(...taskStates)
+const State = Schema.Literals(taskStates)
 
 export const taskFilters = { type: Text, state: optional(State), serialKey: optional(Text) }
 

@@ -2,14 +2,13 @@
  * The app for operators. Only the exact path of a route reaches the HttpApi, and only with the token that it needs. So
  * no body is read for a stranger. Probes and the page take no place among the requests in flight.
  */
-import { HttpServerRequest } from "@effect/platform/HttpServerRequest"
-import * as Response from "@effect/platform/HttpServerResponse"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { HttpServerRequest } from "effect/http/HttpServerRequest"
+import * as Response from "effect/http/HttpServerResponse"
 import type { Scope } from "effect/Scope"
-import type { App } from "../../../edition/Endpoints.js"
-import * as HttpApis from "../../../edition/HttpApis.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import {
   type Failure,
   type Input,
@@ -19,6 +18,8 @@ import {
   routes,
   statuses
 } from "../../contract/actors/api.js"
+import type { App } from "../../http/Endpoints.js"
+import * as HttpApis from "../../http/HttpApis.js"
 import { permits, type Token, type Tokens } from "../../http/tokens.js"
 import { httpApi } from "./httpApi.js"
 import { page } from "./page.js"
@@ -38,7 +39,7 @@ export type Handlers = {
   ) => Effect.Effect<Output<N, Response.HttpServerResponse>, Failure, Scope>
 }
 
-const CurrentClient = Context.GenericTag<Client>("synod/ActorAdmin/Client")
+const CurrentClient = Context.Service<Client>("synod/ActorAdmin/Client")
 
 /** For each right apart, so that waiting reads and asks never keep out the change that frees them, or the metrics. */
 const maxInFlight = { nothing: Infinity, token: 16, read: 64, ask: 32, write: 32, backup: 8, admin: 8 }
@@ -48,7 +49,7 @@ const byPath = new Map<string, Route>(Object.values(routes).map((route) => [rout
 const fail = (_tag: Failure["_tag"], message: string) => Effect.fail<Failure>({ _tag, message })
 
 const responseOf = ({ _tag, message }: Failure, headers: Record<string, string> = {}) =>
-  Response.unsafeJson(
+  Response.jsonUnsafe(
     { _tag, message },
     { status: statuses[_tag], headers: _tag === "Unauthorized" ? { "www-authenticate": "Bearer" } : headers }
   )
@@ -97,10 +98,10 @@ export const appOf = (handlers: Handlers, tokens: Tokens): Effect.Effect<App, ne
       yield* enter(route === routes.ask ? "ask" : route.needs)
       return yield* Effect.orDie(Effect.provideService(api, CurrentClient, { token, check }))
     }).pipe(
-      Effect.catchAll((failure) => Effect.succeed(responseOf(failure))),
-      Effect.catchAllDefect((defect) =>
+      Effect.catch((failure) => Effect.succeed(responseOf(failure))),
+      Effect.catchDefect((defect) =>
         Effect.as(
-          Effect.logError("synod: a request of an operator has failed", Cause.die(defect)),
+          ObservedLog.error("synod: a request of an operator has failed", Cause.die(defect)),
           responseOf({ _tag: "InternalError", message: "the request has failed; the log of the node says why" })
         )
       ),

@@ -1,6 +1,7 @@
 /** The route that backs up a whole node. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import type { BackupFailed } from "../../../services/internal/backup.js"
 import { type Failure, routes } from "../../contract/actors/api.js"
 import type { Client } from "./app.js"
@@ -15,9 +16,13 @@ export const downloadBackup = (bytes: Stream.Stream<Uint8Array, BackupFailed>, {
     const what = `synod: back up the node, by ${token.name}`
     return Stream.runForEach(
       Stream.mapError(bytes, ({ message }) => unavailable(message)),
-      (piece) => Effect.zipRight(check, Effect.timeoutFail(emit(piece), { duration: "2 minutes", onTimeout }))
+      (piece) =>
+        Effect.andThen(
+          check,
+          Effect.timeoutOrElse(emit(piece), { duration: "2 minutes", orElse: () => Effect.failSync(onTimeout) })
+        )
     ).pipe(
-      Effect.tapError(({ message }) => Effect.logWarning(`${what}: ${message}`)),
-      Effect.zipRight(Effect.logInfo(`${what}: done`))
+      Effect.tapError(({ message }) => ObservedLog.warning(`${what}: ${message}`)),
+      Effect.andThen(Effect.logInfo(`${what}: done`))
     )
   })

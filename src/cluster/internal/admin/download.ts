@@ -1,11 +1,13 @@
 /** A long answer. Its status waits for the first piece, so that a refusal arrives with its reason. */
-import * as Response from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Response from "effect/http/HttpServerResponse"
 import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as OldStream from "../../../old/Stream.js"
 import type { Failure } from "../../contract/actors/api.js"
 
 /** `produce` waits for the client at each piece, and ends with the Scope of the request. */
@@ -14,16 +16,16 @@ export const download = (
   produce: (emit: (piece: Uint8Array) => Effect.Effect<unknown>) => Effect.Effect<void, Failure>
 ): Effect.Effect<Response.HttpServerResponse, Failure, Scope> =>
   Effect.gen(function*() {
-    const pieces = yield* Queue.bounded<Exit.Exit<Uint8Array | undefined, Failure>>(1)
+    const pieces = yield* Microtask.queue<Exit.Exit<Uint8Array | undefined, Failure>>({ capacity: 1 })
     yield* produce((piece) => Queue.offer(pieces, Exit.succeed(piece))).pipe(
       Effect.as(undefined),
       Effect.exit,
       Effect.flatMap((end) => Queue.offer(pieces, end)),
-      Effect.forkScoped
+      Microtask.forkScoped
     )
     const next = Effect.flatten(Queue.take(pieces))
     const first = yield* next
-    const rest = Stream.repeatEffectOption(Effect.flatMap(
+    const rest = OldStream.repeatEffectOption(Effect.flatMap(
       Effect.mapError(next, Option.some),
       (piece) => piece === undefined ? Effect.fail(Option.none<Failure>()) : Effect.succeed(piece)
     ))

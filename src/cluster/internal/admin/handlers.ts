@@ -1,7 +1,7 @@
 /** The routes that concern a whole node. A service such as the durable actors adds its own through `Services`. */
-import * as Response from "@effect/platform/HttpServerResponse"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Response from "effect/http/HttpServerResponse"
 import * as Record from "effect/Record"
 import * as Scope from "effect/Scope"
 import type { NetworkService } from "../../../network/Network.js"
@@ -82,7 +82,7 @@ const adminsOf = (services: Services): Effect.Effect<Effect.Effect<ReadonlyArray
     const adminOf = (service: Service) =>
       service.admin === undefined || built.has(service)
         ? Effect.void
-        : Effect.map(Scope.extend(service.admin, scope), (admin) => built.set(service, built.get(service) ?? admin))
+        : Effect.map(Scope.provide(service.admin, scope), (admin) => built.set(service, built.get(service) ?? admin))
     return Effect.suspend(() => {
       const { all } = services
       return Effect.map(Effect.forEach(all, adminOf), () => all.flatMap((service) => built.get(service) ?? []))

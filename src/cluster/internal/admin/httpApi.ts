@@ -1,11 +1,11 @@
 /** The HttpApi of the routes, and its OpenAPI document. */
-import * as OpenApi from "@effect/platform/OpenApi"
+import * as OpenApi from "effect/http-api/OpenApi"
 import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import { version } from "../../../core/internal/version.js"
-import type { Endpoint } from "../../../edition/Endpoints.js"
-import * as HttpApis from "../../../edition/HttpApis.js"
 import { type Route, routes, statuses } from "../../contract/actors/api.js"
+import type { Endpoint } from "../../http/Endpoints.js"
+import * as HttpApis from "../../http/HttpApis.js"
 
 const errors = Object.entries(statuses).map(([tag, status]) =>
   [status, Schema.Struct({ _tag: Schema.Literal(tag), message: Schema.String })] as const

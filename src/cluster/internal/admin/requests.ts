@@ -1,13 +1,12 @@
 /** Reads the input of a request. A misspelt or repeated name is refused, because it would change what the request means. */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Effect from "effect/Effect"
-import * as ParseResult from "effect/ParseResult"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Buffer, isUtf8 } from "node:buffer"
-import type { Issue } from "../../../edition/Endpoints.js"
-import * as Sides from "../../../edition/Sides.js"
+import * as OldParseResult from "../../../old/ParseResult.js"
 import type { Failure, Route } from "../../contract/actors/api.js"
+import type { Issue } from "../../http/Endpoints.js"
 import { parseJson } from "../../http/json.js"
 
 const maxBodyBytes = 8 * 1_048_576
@@ -40,7 +39,7 @@ export const readBody = ({ input }: Route, request: HttpServerRequest): Effect.E
     const bytes = yield* bytesOf(request)
     if (!isUtf8(bytes)) return yield* Effect.fail(bad("the body is not UTF-8"))
     const json = yield* Effect.mapError(
-      Sides.toEffect(parseJson(bytes.toString() || "{}")),
+      Effect.fromResult(parseJson(bytes.toString() || "{}")),
       (why) => bad(`the body is not valid JSON: ${why}`)
     )
     if (typeof json !== "object" || json === null || Array.isArray(json)) {
@@ -53,8 +52,8 @@ export const readBody = ({ input }: Route, request: HttpServerRequest): Effect.E
       return yield* Effect.fail(bad(`${wrong}: is unexpected; the body takes ${known.join(", ") || "nothing"}`))
     }
     return yield* Effect.mapError(
-      Schema.decodeUnknown(input)(json),
-      ({ issue }) => invalid(ParseResult.ArrayFormatter.formatIssueSync(issue))
+      Schema.decodeUnknownEffect(input)(json),
+      ({ issue }) => invalid(OldParseResult.ArrayFormatter.formatIssueSync(issue))
     )
   })
 

@@ -4,10 +4,10 @@ import type { Scope } from "effect/Scope"
 import { rmSync } from "node:fs"
 import * as Https from "node:https"
 import { pathToFileURL } from "node:url"
-import type { App } from "../../../edition/Endpoints.js"
 import type { Address } from "../../../network/Network.js"
 import { serveApp } from "../../http/appServer.js"
 import { createServer, listen, maxDescriptors } from "../../http/connections.js"
+import type { App } from "../../http/Endpoints.js"
 import * as Secrets from "../../http/secrets.js"
 import { formatAddress, isLoopback } from "../../input/address.js"
 import { BadInput } from "../../input/BadInput.js"
@@ -42,8 +42,7 @@ const appWith = (operated: Operated, { tokens }: Secrets.Secrets): Started<App> 
 export const mount = (operated: Operated, settings: Pick<Secrets.Settings, "tokens" | "tokensFile">): Started<App> =>
   Effect.flatMap(
     Secrets.read(settings),
-    (secrets) =>
-      Effect.zipLeft(appWith(operated, secrets), Secrets.follow(settings, secrets, { onCertificates: () => {} }))
+    (secrets) => Effect.tap(appWith(operated, secrets), Secrets.follow(settings, secrets, { onCertificates: () => {} }))
   )
 
 /** Listens until the Scope closes. `token` is the one that it has drawn. */
@@ -104,7 +103,5 @@ const publish = (token: string, address: Address, url: string): Effect.Effect<st
     })
     return ` and its token is in ${file}. To sign in, open ${pathToFileURL(page).href}`
   }).pipe(
-    Effect.catchAll(({ cause }) =>
-      Effect.succeed(` but its token cannot be saved (${String(cause)}): set SYNOD_TOKENS`)
-    )
+    Effect.catch(({ cause }) => Effect.succeed(` but its token cannot be saved (${String(cause)}): set SYNOD_TOKENS`))
   )

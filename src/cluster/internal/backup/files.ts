@@ -30,7 +30,7 @@ export const write = <E, R>(
       if (real !== undefined && !(await fsp.stat(real)).isFile()) throw new Error("it is not a regular file")
       return real ?? path
     })
-    const temporary = `${target}.${yield* Random.nextIntBetween(0, 2 ** 31)}.tmp`
+    const temporary = `${target}.${yield* Random.nextIntBetween(0, 2 ** 31, { halfOpen: true })}.tmp`
     const file = yield* Effect.acquireRelease(
       open(path, () => fsp.open(temporary, "wx", 0o600)),
       () => Effect.ignore(attempt(path, () => fsp.rm(temporary, { force: true })))

@@ -176,7 +176,7 @@ export class Decoder {
 
 /** Runs a method of a `Decoder`. */
 export const decoding = <A>(step: () => A): Effect.Effect<A, ActorArchiveError> =>
-  Effect.catchAllDefect(Effect.sync(step), (error) => error instanceof ActorArchiveError ? error : Effect.die(error))
+  Effect.catchDefect(Effect.sync(step), (error) => error instanceof ActorArchiveError ? error : Effect.die(error))
 
 const manifestIn = (json: string): Manifest => {
   try {

@@ -4,7 +4,8 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import * as Durations from "../../../time/Durations.js"
 import type { BackupNote, Services } from "../Services.js"
 
 /** Nodes that only run durable actors can read their store, so it comes before the note of a `ClusterNode`. */
@@ -37,7 +38,7 @@ export const recordBackup = (services: Services): Effect.Effect<void, { readonly
 
 /** The backup is good even if its time cannot be stored. */
 export const orWarn = (record: Effect.Effect<void, { readonly message: string }>): Effect.Effect<void> =>
-  Effect.catchAll(
+  Effect.catch(
     record,
-    ({ message }) => Effect.logWarning(`synod: the backup is complete, but its time was not recorded: ${message}`)
+    ({ message }) => ObservedLog.warning(`synod: the backup is complete, but its time was not recorded: ${message}`)
   )

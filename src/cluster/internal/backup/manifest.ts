@@ -15,7 +15,7 @@ export const Manifest = Schema.Struct({
   /** Their states follow the durable actors, in this order. */
   services: List(Schema.Struct({
     name: Text,
-    kind: Schema.Literal("memory", "disk", "locks", "local store"),
+    kind: Schema.Literals(["memory", "disk", "locks", "local store"]),
     term: Num,
     revision: Num,
     hasFencingRevisions: Flag,

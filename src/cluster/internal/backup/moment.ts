@@ -18,6 +18,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { BackupFailed, BackupSource, Capture, Level } from "../../../services/internal/backup.js"
 import type { Frame } from "./format.js"
@@ -59,7 +60,7 @@ export const collect = (
 export const tryMoment = (sources: Sources): Effect.Effect<Moment | string, BackupFailed, Scope.Scope> =>
   Effect.gen(function*() {
     const scope = yield* Effect.acquireRelease(Scope.make(), (one) => Scope.close(one, Exit.void))
-    const moment = yield* Scope.extend(collect(sources, "latest"), scope)
+    const moment = yield* Scope.provide(collect(sources, "latest"), scope)
     const hasDecisions = sources.services.some(({ decidesTransactions }) => decidesTransactions)
     const obstacles = yield* forAll(
       moment.captures,
@@ -80,13 +81,16 @@ const forAll = <A, B, E, R>(items: ReadonlyArray<A>, f: (item: A) => Effect.Effe
       items,
       (item) =>
         Effect.tap(Deferred.make<Exit.Exit<B, E>>(), (result) =>
-          Effect.forkIn(
+          Microtask.forkIn(
             Effect.flatMap(Effect.exit(f(item)), (exit) => Deferred.succeed(result, exit)),
             scope
           ))
     )
     return yield* Effect.ensuring(
-      Effect.flatMap(results, (all) => Effect.forEach(all, (result) => Effect.flatten(Deferred.await(result)))),
+      Effect.flatMap(
+        results,
+        (all) => Effect.forEach(all, (result) => Effect.flatten(Microtask.awaitDeferred(result)))
+      ),
       Scope.close(scope, Exit.void)
     )
   })

@@ -68,7 +68,7 @@ const sourceOf = (
     const pipe: Source = handle === undefined ? process.stdin : piecesOf(handle, null)
     if (use === "once") return () => pipe
 
-    const path = join(tmpdir(), `synod-${yield* Random.nextIntBetween(0, 2 ** 31)}`)
+    const path = join(tmpdir(), `synod-${yield* Random.nextIntBetween(0, 2 ** 31, { halfOpen: true })}`)
     const copy = yield* open(path, () => fsp.open(path, "wx+", 0o600))
     // without a name, the data are gone even if the process is killed
     yield* attempt(path, () => fsp.rm(path))

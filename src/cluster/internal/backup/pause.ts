@@ -8,25 +8,25 @@
  * Non-goal: to keep writes out for certain. A member may miss the message, or restart. The backup
  * finds such a write itself (`moment.ts`), so only its liveness depends on the pause.
  */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Callers from "../../../edition/Callers.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import * as Codec from "../../../network/Codec.js"
 import type { NetworkJoinError, NetworkService } from "../../../network/Network.js"
 import { type Fork, makeFork } from "../../../services/consensus/internal/replica/background.js"
 import { copier } from "../../../services/consensus/internal/replica/values/copies.js"
 import type { Machine, Replica } from "../../../services/consensus/ReplicatedStateMachine.js"
+import * as Durations from "../../../time/Durations.js"
 
-const Message = Schema.Union(
+const Message = Schema.Union([
   Schema.TaggedStruct("Pause", { id: Schema.Number }),
   Schema.TaggedStruct("Resume", { id: Schema.Number }),
   Schema.TaggedStruct("Resumed", { id: Schema.Number, services: Schema.Array(Schema.String) })
-)
+])
 type Message = typeof Message.Type
 
 /** With this many waiting writes a node ends its pause. The backup then tries again. */
@@ -76,7 +76,7 @@ export class WriteGate {
   readonly unlessPaused = <A, E, R>(write: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
     Effect.suspend(() =>
       this.isPaused
-        ? Effect.zipRight(Callers.callback<void>((resume) => this.submit(() => resume(Effect.void))), write)
+        ? Effect.andThen(Microtask.callback<void>((resume) => this.submit(() => resume(Effect.void))), write)
         : write
     )
 
@@ -91,8 +91,8 @@ export class WriteGate {
     const propose: typeof replica.propose = (command, options) =>
       Effect.suspend((): ReturnType<typeof replica.propose> => {
         if (!this.isPaused) return replica.propose(command, options)
-        const millis = options?.timeout === undefined ? undefined : Duration.toMillis(options.timeout)
-        return Callers.callback((resume) => unsafePropose(command, resume, millis))
+        const millis = options?.timeout === undefined ? undefined : clampedMillis(options.timeout)
+        return Microtask.callback((resume) => unsafePropose(command, resume, millis))
       })
     return { ...replica, propose, unsafePropose }
   }
@@ -134,17 +134,20 @@ export const make = (
     const send = answer = (to, message) => to === node ? receive(node, message) : endpoint.send(to, message)
     const during: Pauses["during"] = (effect) =>
       Effect.gen(function*() {
-        const { answers, id } = own = { id: yield* Random.nextIntBetween(0, 2 ** 31), answers: new Map() }
+        const { answers, id } = own = {
+          id: yield* Random.nextIntBetween(0, 2 ** 31, { halfOpen: true }),
+          answers: new Map()
+        }
         const silent = () => [...new Set([node, ...members()])].filter((one) => !answers.has(one))
         const tell = (_tag: "Pause" | "Resume") => Effect.sync(() => silent().forEach((to) => send(to, { _tag, id })))
         const repeat = (_tag: "Pause" | "Resume", times: number) =>
           Effect.gen(function*() {
             for (let i = 0; i < times && silent().some((one) => endpoint.reachable(one)); i++) {
-              yield* Effect.zipRight(Durations.sleep(millis / repeats), tell(_tag))
+              yield* Effect.andThen(Durations.sleep(millis / repeats), tell(_tag))
             }
           })
         const result = yield* tell("Pause").pipe(
-          Effect.zipRight(Effect.raceFirst(effect, Effect.zipRight(repeat("Pause", repeats / 2), Effect.never))),
+          Effect.andThen(Effect.raceFirst(effect, Effect.andThen(repeat("Pause", repeats / 2), Effect.never))),
           Effect.ensuring(tell("Resume"))
         )
         yield* repeat("Resume", repeats)

@@ -4,15 +4,15 @@
  *
  * The record is a row of the table `piece`, under a number that no log has.
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import * as Durations from "../../../edition/time/Durations.js"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { integer, onlyRow, orNull, reading, type Row, text } from "../../../postgres/columns.js"
 import { copyAt, followMillis, Place, placeOf, pollMillis, runsIn, serverOf } from "../../../postgres/place.js"
 import { durableCommit, identifier } from "../../../postgres/sql.js"
+import * as Durations from "../../../time/Durations.js"
 
 const noLog = Number.MIN_SAFE_INTEGER + 1
 

@@ -5,7 +5,9 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { encodeSync } from "../../../network/Codec.js"
+import * as OldStream from "../../../old/Stream.js"
 import type { ServiceHeader } from "../../../services/internal/backup.js"
 import { definition as locks } from "../../../services/lock/internal/machine.js"
 import type { ActorArchiveError } from "./error.js"
@@ -25,7 +27,7 @@ export const forEachService = <E, R>(
     const now = yield* Clock.currentTimeMillis
     const skipped = (counter: number, rate: number): number =>
       Math.max(reachedAt(now, rate), counter + usedIn(now - takenAt, rate))
-    const pieces = yield* Queue.bounded<Exit.Exit<Uint8Array, Option.Option<ActorArchiveError>>>(1)
+    const pieces = yield* Microtask.queue<Exit.Exit<Uint8Array, Option.Option<ActorArchiveError>>>({ capacity: 1 })
     const decoder = new Decoder()
     yield* Stream.runForEach(file, (bytes) =>
       Effect.gen(function*() {
@@ -34,12 +36,12 @@ export const forEachService = <E, R>(
           if (frame._tag === "StateEnd") yield* Queue.offer(pieces, Exit.fail(Option.none()))
         }
       })).pipe(
-        Effect.zipRight(decoding(() => decoder.end())),
+        Effect.andThen(decoding(() => decoder.end())),
         Effect.mapError(Option.some),
-        Effect.catchAllCause((cause) => Queue.offer(pieces, Exit.failCause(cause))),
-        Effect.forkScoped
+        Effect.catchCause((cause) => Queue.offer(pieces, Exit.failCause(cause))),
+        Microtask.forkScoped
       )
-    const state: Bytes = Stream.repeatEffectOption(Effect.flatten(Queue.take(pieces)))
+    const state: Bytes = OldStream.repeatEffectOption(Effect.flatten(Queue.take(pieces)))
     for (const header of services) {
       const rate = header.kind === "locks" ? perSecond.lockRevision : perSecond.keyRevision
       const revision = header.hasFencingRevisions ? skipped(header.revision, rate) : header.revision

@@ -5,10 +5,10 @@ import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as NodeId from "../../../core/NodeId.js"
-import * as Durations from "../../../edition/time/Durations.js"
-import { turn } from "../../../edition/time/EventLoop.js"
-import { makeMutex } from "../../../edition/Waits.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import { makeMutex } from "../../../fibers/Waits.js"
 import type { NetworkJoinError } from "../../../network/Network.js"
+import * as OldStream from "../../../old/Stream.js"
 import type { Listing } from "../../../services/consensus/internal/replica/members/machines.js"
 import type { Machine, Replica } from "../../../services/consensus/ReplicatedStateMachine.js"
 import {
@@ -19,6 +19,8 @@ import {
   type HasCapture,
   type Level
 } from "../../../services/internal/backup.js"
+import * as Durations from "../../../time/Durations.js"
+import { turn } from "../../../time/EventLoop.js"
 import type { Foundation } from "../foundation.js"
 import type { Membership } from "../membership.js"
 import { type Frame, makeEncoder } from "./format.js"
@@ -104,7 +106,7 @@ export class Backups implements BackupRegistry {
   }
 
   readonly stream = (level: Level): Stream.Stream<Uint8Array, BackupFailed> =>
-    Stream.unwrapScoped(Effect.gen(this, function*() {
+    Stream.unwrap(Effect.gen({ self: this }, function*() {
       const { plan, services } = this.node
       yield* this.admitted(level)
       const ofActors = services.all.find(({ backUpActors }) => backUpActors !== undefined)
@@ -122,13 +124,13 @@ export class Backups implements BackupRegistry {
         omitted: [...new Set([...this.names, ...elsewhere, ...stored])].filter((name) => !held.includes(name)),
         services: moment.captures.flatMap(({ header }) => header ?? [])
       }
-      for (const warning of warningsOf(manifest)) yield* Effect.logWarning(`synod: ${warning}`)
+      for (const warning of warningsOf(manifest)) yield* ObservedLog.warning(`synod: ${warning}`)
       return Stream.map(framesOf(manifest, moment), makeEncoder())
     }))
 
   /** A node that is starting would leave out the services that it has not reached yet. */
   private admitted(level: Level): Effect.Effect<void, BackupFailed, Scope.Scope> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { lostAfter, services } = this.node
       const count = yield* Effect.acquireRelease(
         Effect.sync(() => ++this.running),
@@ -149,7 +151,7 @@ export class Backups implements BackupRegistry {
 
   /** Also returns the names of the data at the other members. */
   private findMoment(sources: Sources): Effect.Effect<readonly [Moment, Array<string>], BackupFailed, Scope.Scope> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const [now, millis] = [yield* Durations.makeStopwatch, pauseShare * this.node.lostAfter]
       const search = Effect.gen(function*() {
         const end = now() + millis
@@ -203,8 +205,8 @@ const framesOf = (manifest: Manifest, { actors, captures, commits }: Moment): Fr
     try: () => frames.next(),
     catch: (error) => Option.some(new BackupFailed({ detail: `a state cannot be read: ${String(error)}` }))
   })
-  const rest = Stream.repeatEffectOption(Effect.flatMap(
-    Effect.zipRight(turn, next),
+  const rest = OldStream.repeatEffectOption(Effect.flatMap(
+    Effect.andThen(turn, next),
     (step) => step.done === true ? Effect.fail(Option.none<BackupFailed>()) : Effect.succeed(step.value)
   ))
   // the backup of a node that has only durable actors is an archive of actors

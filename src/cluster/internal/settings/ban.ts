@@ -9,7 +9,6 @@ import { tmpdir } from "node:os"
 import { dirname, isAbsolute, relative, resolve, sep } from "node:path"
 import process from "node:process"
 import { shown } from "../../../core/internal/settingText.js"
-import * as Clocks from "../../../edition/Clocks.js"
 import type { Address } from "../../../network/Network.js"
 import { hasJournals } from "../../../storage/internal/owners.js"
 import { isLoopback } from "../../input/address.js"
@@ -49,7 +48,7 @@ export const allowsCreation = (text: string): boolean => {
 /** YAML adds a time to a date that has no quotes. */
 const dayOf = (text: string): number => Date.parse(/^\d{4}-\d\d-\d\d(?=$|[t ])/i.exec(text)?.[0] ?? "")
 
-const now = (): number => Clocks.timeOfDay(Clock.make())
+const now = (): number => Clock.Clock.defaultValue().currentTimeMillisUnsafe()
 
 const setToday = (): string => `set SYNOD_CREATE to today's date, ${new Date(now()).toISOString().slice(0, 10)}`
 

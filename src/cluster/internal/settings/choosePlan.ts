@@ -6,6 +6,7 @@ import { resolve } from "node:path"
 import process from "node:process"
 import { checkUntestedEffect } from "../../../actor/internal/untestedEffect.js"
 import * as NodeId from "../../../core/NodeId.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { problemsOfEnvFiles } from "../../input/envFiles.js"
 import { harnessedNode, outsideOfBenchmark } from "../harnessed.js"
 import { simulatedNode } from "../simulated.js"
@@ -123,9 +124,9 @@ const realPlan = <E>(
     }
     yield* refuse(choice.problems)
     if (isCaller && plan.store._tag === "Postgres" && !plan.foundActors) return yield* refusal([noStoreIn(plan.store)])
-    for (const warning of reading.warnings) yield* Effect.logWarning(`synod: ${warning}`)
+    for (const warning of reading.warnings) yield* ObservedLog.warning(`synod: ${warning}`)
     if (setting === variableOf("create") && create === "true" && plan.foundActors === true) {
-      yield* Effect.logWarning(
+      yield* ObservedLog.warning(
         "synod: the store exists, so remove SYNOD_CREATE=true. With it, a lost store would begin empty"
       )
     }
@@ -170,6 +171,6 @@ const refuse = (problems: ReadonlyArray<string>) => problems.length === 0 ? Effe
 
 /** The id of the process keeps two names apart also if the program fixes the seed of Random. */
 const freshName = Effect.map(
-  Random.nextIntBetween(0, 36 ** 5),
+  Random.nextIntBetween(0, 36 ** 5, { halfOpen: true }),
   (drawn) => `${hostname().slice(0, 63)}-${(drawn + process.pid).toString(36)}`
 )

@@ -1,10 +1,10 @@
 /** Decides from its settings what a node is. A setting that would have no effect is refused, and so is a partial set. */
-import * as Duration from "effect/Duration"
 import * as Redacted from "effect/Redacted"
 import { millisIn } from "../../../core/internal/durationText.js"
 import { weaknessOf } from "../../../core/internal/exposure.js"
 import { shown } from "../../../core/internal/settingText.js"
 import { isNodeId } from "../../../core/NodeId.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
 import type { Address } from "../../../network/Network.js"
 import type { Authentication } from "../../../services/consensus/Pbft.js"
 import { formatAddress, isLoopback, parseAddress } from "../../input/address.js"
@@ -233,7 +233,7 @@ export const minLostAfter = 20
 const durationOf = (given: Given, name: "handoverTimeout" | "lostAfter", least: number): number | undefined => {
   const option = given.options[name]
   const text = given.texts[name]
-  if (option !== undefined) return Duration.toMillis(option)
+  if (option !== undefined) return clampedMillis(option)
   const form = `a duration of at least ${least} ms with its unit, such as 10s, 2500ms, 2min or 1h`
   given.expect(name, form, (written) => (millisIn(written) ?? -1) >= least)
   const millis = millisIn(text ?? "")

@@ -91,14 +91,14 @@ export interface Settings {
    * How long a node may be silent before the others take over its work. Elections, leases, failure detectors and the
    * timeouts of the network follow it, so raise only this one on busy machines. Defaults to 2.5 seconds.
    */
-  readonly lostAfter?: Duration.DurationInput | undefined
+  readonly lostAfter?: Duration.Input | undefined
   /**
    * How long running handlers, jobs, activities and queue items may go on when their host stops. Defaults to 20 seconds beside
    * other hosts, and to 2 seconds at a node that runs alone.
    *
    * @since 0.7.0
    */
-  readonly handoverTimeout?: Duration.DurationInput | undefined
+  readonly handoverTimeout?: Duration.Input | undefined
   /**
    * A label for the code of this node, such as its commit. Hosts of durable actors and failures of workflows show it.
    *
@@ -203,7 +203,7 @@ export const variables: Effect.Effect<Variables, InvalidSettings> = Effect.gen(f
     if (known.includes(name)) toRead.add(spelling)
     if (!known.includes(name) || value === "") found[spelling] = ""
   }
-  for (const name of toRead) found[name] = yield* Config.withDefault(Config.string(name), found[name])
+  for (const name of toRead) found[name] = yield* Config.withDefault(Config.String(name), found[name])
   return found
 }).pipe(
   Effect.mapError((error) =>

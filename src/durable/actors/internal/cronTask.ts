@@ -14,7 +14,7 @@
 import * as Cron from "effect/Cron"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { Message } from "../../../actor/declare/Actor.js"
@@ -42,7 +42,7 @@ export interface CronOptions {
   /** The time zone of the expression, such as `"Europe/Berlin"`. Defaults to UTC. */
   readonly timeZone?: string | undefined
   /** An attempt that takes longer is interrupted, and has failed. Defaults to `jobTimeout`, which is 10 minutes. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /** The delays between the attempts of a run. Defaults to those of a job. The next time of the task makes the run a dead letter. */
   readonly retry?: Schedule.Schedule<unknown, unknown> | undefined
 }
@@ -62,7 +62,7 @@ const Progress = Schema.Struct({
 type Progress = typeof Progress.Type
 
 /** A stored state may have only `last`. */
-const State = Schema.Union(Schema.Number, Schema.Null, Progress)
+const State = Schema.Union([Schema.Number, Schema.Null, Progress])
 type State = typeof State.Type
 
 const progressOf = (state: State): Progress =>
@@ -175,7 +175,7 @@ export const cronTask = (
 
 const parse = (title: string, expression: string, timeZone: string | undefined) => {
   try {
-    const cron = Either.getOrThrowWith(Cron.parse(expression, timeZone), (error) => error)
+    const cron = Result.getOrThrowWith(Cron.parse(expression, timeZone), (error) => error)
     const fields = fieldsOf(cron)
     nextMatch(fields, 0)
     return { cron, fields }

@@ -11,7 +11,8 @@ import * as Effect from "effect/Effect"
 import type { AnyRequest, Tagged } from "../../../actor/Actor.js"
 import { isRequest } from "../../../actor/internal/DeclaredFailures.js"
 import { safe } from "../../../core/internal/safeText.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import * as Durations from "../../../time/Durations.js"
 import * as DurableActor from "../DurableActor.js"
 
 const pauseMillis = 500
@@ -35,12 +36,12 @@ export const execute = (
       ? DurableActor.ask(ref, message as Tagged & AnyRequest, options)
       : DurableActor.tell(ref, message, options)
     for (let attempt = 1;; attempt++) {
-      const result = yield* Effect.either(call)
+      const result = yield* Effect.result(call)
       if (result._tag === "Right" || !isPassing(result.left)) {
         return yield* Effect.catchIf(result, isUndeclared, Effect.die)
       }
       if (attempt === 1) {
-        yield* Effect.logWarning(
+        yield* ObservedLog.warning(
           `ActorEntity: ${message._tag} for ${ref.type} is tried again: ${safe(result.left.message)}`
         )
       }

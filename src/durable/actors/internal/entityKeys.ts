@@ -1,9 +1,9 @@
 /** The idempotency keys with which an entity of Effect's cluster calls its durable actor. */
-import * as Envelope from "@effect/cluster/Envelope"
-import * as Snowflake from "@effect/cluster/Snowflake"
+import * as Envelope from "effect/cluster/Envelope"
+import * as Snowflake from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import { keyOfEntityRequest } from "../../../actor/declare/internal/generatedKeys.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Durations from "../../../time/Durations.js"
 import type { Target } from "./calls/calls.js"
 import { hashOfGiven } from "./keys/KeyTable.js"
 import * as records from "./rows/records.js"
@@ -35,7 +35,7 @@ export const keyOfRequest = (
   const find: Effect.Effect<string> = Effect.matchEffect(
     Effect.suspend(() => caller.call({ partition, body, timeout: env.settings.timeout })),
     {
-      onFailure: () => Effect.zipRight(Durations.sleep(pauseMillis), find),
+      onFailure: () => Effect.andThen(Durations.sleep(pauseMillis), find),
       onSuccess: ({ _tag }) => Effect.succeed(_tag === "Done" ? byId : chosen)
     }
   )

@@ -3,6 +3,7 @@
  * text: not a circular reference, not a getter that throws, and not a huge object beside the message.
  */
 import * as Cause from "effect/Cause"
+import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
 import { causedBy, joinReasons, reasonsIn, shortened } from "./errorReasons.js"
 
 const maxTextLength = 2_000
@@ -49,7 +50,7 @@ const chainOf = (error: unknown, seen: Set<unknown>): string =>
     seen.add(error)
     const all = (errors: ReadonlyArray<unknown>) =>
       errors.slice(0, maxErrors).map((one) => chainOf(one, seen)).filter(Boolean).join("; ")
-    if (Cause.isCause(error)) return all([...Cause.failures(error), ...Cause.defects(error)]) || "it was interrupted"
+    if (Cause.isCause(error)) return all([...errorsOf(error), ...defectsOf(error)]) || "it was interrupted"
     const given = fieldOf(error, "cause")
     const cause = isEncodedFormOf(error, given) ? fieldOf(given, "cause") : given
     const errors = error instanceof AggregateError ? fieldOf(error, "errors") : undefined

@@ -2,7 +2,7 @@
 import * as Metric from "effect/Metric"
 import type { HostReport } from "../../../cluster/contract/actors/data.js"
 import { kindOf } from "../../../cluster/contract/actors/groups.js"
-import * as Metrics from "../../../edition/Metrics.js"
+import * as Metrics from "../../../fibers/Metrics.js"
 import { cached } from "./schemas/manifests.js"
 
 const gauge = (name: string, description: string) => Metric.gauge(`synod_durable_${name}`, { description })

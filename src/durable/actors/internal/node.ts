@@ -3,20 +3,22 @@ import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import type { HostReport } from "../../../cluster/contract/actors/data.js"
-import * as Callers from "../../../edition/Callers.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Requests from "../../../edition/Requests.js"
-import * as Durations from "../../../edition/time/Durations.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import * as Requests from "../../../fibers/Requests.js"
+import { settlingClock } from "../../../fibers/testClock.js"
 import type { NetworkJoinError } from "../../../network/NetworkError.js"
 import { isImporter, obstacleOf } from "../../../protocols/durable-actors/Imports.js"
 import { laneOf } from "../../../protocols/durable-actors/Lanes.js"
 import type { Event } from "../../../protocols/durable-actors/Types.js"
+import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { Hosting } from "./activation/Hosting.js"
 import { Caller } from "./calls/Caller.js"
 import { inboxOf } from "./calls/Inbox.js"
@@ -91,7 +93,7 @@ export interface Node {
  * @since 0.3.0
  * @category tags
  */
-export class DurableActors extends Context.Tag("synod/DurableActors")<DurableActors, Node>() {}
+export class DurableActors extends Context.Service<DurableActors, Node>()("synod/DurableActors") {}
 
 const ticksPerBeat = 5
 
@@ -107,14 +109,14 @@ const maxWitnesses = 64
 class Parts implements Node, Listener {
   readonly caller: Caller
   readonly hosting: Hosting<Features>
-  readonly left = Effect.unsafeMakeLatch()
+  readonly left = new Microtask.Latch()
   readonly ready: Node["ready"]
   readonly refusal: Node["refusal"]
   /** Whether the Schemas are in the store. Until then the protocol does not run. */
   isStarted = false
   private readonly bars: Bars
   private refusedWith: IncompatibleActor | undefined = undefined
-  private readonly refused = Effect.unsafeMakeLatch()
+  private readonly refused = new Microtask.Latch()
   private isSettled = false
   private beatAt = 0
   private sweptAt = 0
@@ -133,20 +135,18 @@ class Parts implements Node, Listener {
     )
     this.bars = new Bars(env.types)
     const verdict = Effect.suspend(() =>
-      this.refusedWith === undefined ? Deferred.await(readiness) : Effect.fail(this.refusedWith)
+      this.refusedWith === undefined ? Microtask.awaitDeferred(readiness) : Effect.fail(this.refusedWith)
     )
     let witnesses: ReadonlyArray<AnyFiber> = []
-    const survivors = () => witnesses.filter((fiber) => Fibers.poll(fiber)?._tag !== "Failure")
+    const survivors = () => witnesses.filter((fiber) => fiber.pollUnsafe()?._tag !== "Failure")
     this.refusal = {
       isKnown: () => this.refusedWith !== undefined,
       error: Effect.map(this.refused.await, () => this.refusedWith!),
       isCaught: () => survivors().length > 0
     }
-    this.ready = Callers.returning(
-      Effect.tapError(
-        verdict,
-        () => Effect.sync(() => witnesses = [...survivors(), Fibers.current()!].slice(0, maxWitnesses))
-      )
+    this.ready = Effect.tapError(
+      verdict,
+      () => Effect.sync(() => witnesses = [...survivors(), Fiber.getCurrent()!].slice(0, maxWitnesses))
     )
     this.export = reporter(env.store.node)
     env.time.onSetBack = () => this.hosting.named.reminders.pullBack()
@@ -239,7 +239,7 @@ class Parts implements Node, Listener {
       case "Expelled":
         return tasks.warn(`lost ${event.node}`, `${event.node} is silent, so other nodes take over its actors`)
       case "Left":
-        return this.left.unsafeOpen()
+        return this.left.openUnsafe()
     }
   }
 
@@ -252,7 +252,7 @@ class Parts implements Node, Listener {
     }
     const held = routes.find(({ owner }) => isImporter(owner))
     if (held !== undefined) tasks.warn("import", obstacleOf(held.owner))
-    else if (routes.every(({ owner }) => owner !== "")) Deferred.unsafeDone(this.readiness, Exit.void)
+    else if (routes.every(({ owner }) => owner !== "")) Deferred.doneUnsafe(this.readiness, Exit.void)
   }
 
   /** Returns the time for which nothing is due, or undefined while there is work. */
@@ -326,9 +326,9 @@ class Parts implements Node, Listener {
     this.refusedWith = problem
     this.caller.problem = new Refused({ reason: "Unsupported", detail: problem.message })
     this.caller.expire()
-    Deferred.unsafeDone(this.readiness, Exit.fail(problem))
-    this.refused.unsafeOpen()
-    this.env.tasks.run(Effect.logError(`durable actors: ${problem.message}`))
+    Deferred.doneUnsafe(this.readiness, Exit.fail(problem))
+    this.refused.openUnsafe()
+    this.env.tasks.run(ObservedLog.error(`durable actors: ${problem.message}`))
   }
 
   /** Call it before the protocol gets a view, so that a barred host loads none of the partitions that it finds there. */
@@ -345,10 +345,10 @@ class Parts implements Node, Listener {
 
   /** Hands the partitions over, and waits for the attempts of jobs and the calls of this node, all within a deadline. */
   stop(isHost: boolean, detail = "the node has stopped"): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { caller, env: { driver, shutdown, tasks }, hosting } = this
       if (shutdown.unclaimed.all.size > 0 && !tasks.isStopped) {
-        yield* Fibers.exitOf(tasks.run(shutdown.unclaimed.empty)!)
+        yield* Microtask.awaitFiber(tasks.run(shutdown.unclaimed.empty)!)
       }
       if (this.isStarted && !tasks.isStopped) {
         driver.leave()
@@ -356,8 +356,8 @@ class Parts implements Node, Listener {
         const orderly = Effect.all([isHost ? this.left.await : Effect.void, hosting.named.jobs.moved.idle, caller.idle])
         const deadline = Effect.race(Standstill.deadline(shutdown.handoverMillis + stopMillis), this.withoutWork())
         // this fiber may have been interrupted, so the race needs one of its own
-        const race = tasks.run(Effect.zipRight(Effect.race(Effect.asVoid(orderly), deadline), shutdown.report))
-        yield* Fibers.exitOf(race!)
+        const race = tasks.run(Effect.andThen(Effect.race(Effect.asVoid(orderly), deadline), shutdown.report))
+        yield* Microtask.awaitFiber(race!)
       }
       yield* this.end(detail)
     })
@@ -387,18 +387,18 @@ class Parts implements Node, Listener {
 
   /** Stops at once, without a handover. */
   end(detail: string): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { caller, hosting, env: { settings, tasks, waits } } = this
       caller.problem = new Refused({ reason: "Unreachable", detail })
       caller.expire()
       for (const partition of hosting.partitions.keys()) hosting.close(partition)
       this.env.scheduler.stop()
       const report = Effect.suspend(() =>
-        Effect.logWarning(
+        ObservedLog.warning(
           `durable actors: the node waits for ${waits.first("job") ?? waits.first("stop") ?? "a handler"}`
         )
       )
-      yield* tasks.stop(Effect.forever(Effect.zipRight(Durations.sleep(settings.warnAfter), report)))
+      yield* tasks.stop(Microtask.forever(Effect.andThen(Durations.sleep(settings.warnAfter), report)))
       this.env.timelines.release()
       yield* Deferred.interrupt(this.readiness)
     })
@@ -468,14 +468,14 @@ export const make = (
 ): Effect.Effect<Node, NetworkJoinError, ActorStore | Scope.Scope> =>
   Effect.gen(function*() {
     const given = yield* ActorStore
-    const clock = yield* Effect.clock
+    const clock = yield* settlingClock
     // handlers get the node as a service, and it needs their context first
     const node: Node = nodeOf(() => parts)
     let journal: Environment["journal"]
     let controls: Environment["controls"]
     let mode = Durations.isTestClock(clock) ? onTestClock : production
-    const references = yield* Effect.mapInputContext(
-      Effect.getFiberRefs,
+    const references = yield* Effect.updateContext(
+      Effect.context<never>(),
       (context: Context.Context<never>) => {
         journal = Option.getOrUndefined(Context.getOption(context, Journal))
         controls = Option.getOrUndefined(Context.getOption(context, Controls))
@@ -485,7 +485,9 @@ export const make = (
     )
     const tasks = new Tasks(Requests.strip(references), clock, mode)
     // the time of day keeps two starts apart also if the program fixes the seed of Random
-    const incarnation = ((yield* Random.nextIntBetween(0, 2 ** 30)) * 2 ** 22 + Math.floor(tasks.wallClock())) % 2 ** 52
+    const incarnation =
+      ((yield* Random.nextIntBetween(0, 2 ** 30, { halfOpen: true })) * 2 ** 22 + Math.floor(tasks.wallClock())) %
+      2 ** 52
     const timelines = new Timelines(given, tasks, isHost)
     const { store } = timelines
     const settings = limitedBy(options, store)

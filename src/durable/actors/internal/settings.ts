@@ -1,5 +1,6 @@
 /** The options of a node of durable actors, and their defaults. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
+import { clampedMillis } from "../../../fibers/clamping.js"
 import { assertKnown } from "./stores/options.js"
 import type { ActorStoreService } from "./stores/types.js"
 
@@ -11,36 +12,36 @@ import type { ActorStoreService } from "./stores/types.js"
  */
 export interface Options {
   /** The deadline of a call. Defaults to 15 seconds. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /**
    * The time after which a `key` is forgotten, so that a repetition is executed again. By default only its answer expires, after 24
    * hours, and the key stays until its actor is purged.
    */
-  readonly keyLifetime?: Duration.DurationInput | undefined
+  readonly keyLifetime?: Duration.Input | undefined
   /** A host that is silent for this time loses its partitions. Defaults to 2.5 seconds. */
-  readonly lostAfter?: Duration.DurationInput | undefined
+  readonly lostAfter?: Duration.Input | undefined
   /** An actor without a message for this time sleeps. Defaults to 1 minute. */
-  readonly sleepAfter?: Duration.DurationInput | undefined
+  readonly sleepAfter?: Duration.Input | undefined
   /**
    * The time that running handlers and background work get when their node stops. Defaults to 20 seconds beside other hosts, and
    * to 2 seconds at a node that runs alone. When a host joins, it limits only handlers, and defaults to 2 seconds.
    */
-  readonly handoverTimeout?: Duration.DurationInput | undefined
+  readonly handoverTimeout?: Duration.Input | undefined
   /** A handler that takes longer is interrupted, and counts as crashed. A type can override it. Defaults to 30 seconds. */
-  readonly stepTimeout?: Duration.DurationInput | undefined
+  readonly stepTimeout?: Duration.Input | undefined
   /** An attempt of a job that takes longer is interrupted, and fails. `jobOptions` can override it. Defaults to 10 minutes. */
-  readonly jobTimeout?: Duration.DurationInput | undefined
+  readonly jobTimeout?: Duration.Input | undefined
   /**
    * A part of a transaction may wait this long for its actor, and its handler may then take as long. Otherwise the transaction is
    * aborted. Defaults to 5 seconds.
    *
    * @since 0.5.0
    */
-  readonly transactionTimeout?: Duration.DurationInput | undefined
+  readonly transactionTimeout?: Duration.Input | undefined
   /** A step, a job, a send or a stop that takes longer is logged. Defaults to 30 seconds. */
-  readonly warnAfter?: Duration.DurationInput | undefined
+  readonly warnAfter?: Duration.Input | undefined
   /** A stored message becomes a dead letter when no host has known it for this time. Defaults to 1 day. */
-  readonly deadLetterUnknownAfter?: Duration.DurationInput | undefined
+  readonly deadLetterUnknownAfter?: Duration.Input | undefined
   /** Maximum number of idle actors that stay awake at this node. Defaults to 15,000. */
   readonly maxAwakeActors?: number | undefined
   /** Maximum size of their encoded states and of the cached rows. The rows take at most half. Defaults to 32 MiB. */
@@ -90,7 +91,7 @@ export interface Options {
    *
    * @internal
    */
-  readonly sessionLifetime?: Duration.DurationInput | undefined
+  readonly sessionLifetime?: Duration.Input | undefined
 }
 
 const durations = {
@@ -149,7 +150,7 @@ export const settingsOf = (options: Options): Settings => {
   assertKnown("durable actors", options, Object.keys(settings))
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || name === "tracing" || name === "release") continue
-    const number: unknown = name in durations ? Duration.toMillis(value) : value
+    const number: unknown = name in durations ? clampedMillis(value) : value
     if (typeof number !== "number" || !(number >= 1)) {
       throw new RangeError(`durable actors: ${name} must be at least 1, got ${String(number)}`)
     }

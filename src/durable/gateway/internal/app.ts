@@ -1,11 +1,11 @@
 /** The app of a gateway. It checks the origin, and then gives a request to the sockets or to the routes. */
-import { HttpServerRequest } from "@effect/platform/HttpServerRequest"
-import * as Response from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
+import { HttpServerRequest } from "effect/http/HttpServerRequest"
+import * as Response from "effect/http/HttpServerResponse"
 import { IncomingMessage } from "node:http"
 import type { Duplex } from "node:stream"
-import type { App } from "../../../edition/Endpoints.js"
+import type { App } from "../../../cluster/http/Endpoints.js"
 import { connectionOf, Reply } from "./routes/Reply.js"
 import type { Serve } from "./rpc/sockets.js"
 import { type Failures, refusal } from "./server/failures.js"
@@ -21,13 +21,13 @@ export interface Parts {
 
 const foreign = (origin: string, failures: Failures): App => {
   const detail = `the origin ${JSON.stringify(origin.slice(0, 200))} is not among the gateway's origins`
-  return Effect.as(failures.note("origin", detail), Response.unsafeJson(refusal("Forbidden", detail), { status: 403 }))
+  return Effect.as(failures.note("origin", detail), Response.jsonUnsafe(refusal("Forbidden", detail), { status: 403 }))
 }
 
 const empty = Effect.succeed(Response.empty())
 
 const noSocket = Effect.succeed(
-  Response.unsafeJson(refusal("Invalid", "this path takes a WebSocket of version 13, without a subprotocol"), {
+  Response.jsonUnsafe(refusal("Invalid", "this path takes a WebSocket of version 13, without a subprotocol"), {
     status: 400
   })
 )
@@ -45,11 +45,11 @@ export const appOf = ({ origins, routes, serve, server }: Parts): App => {
     if (!isHandshake(request) || raw?.readable === false || raw?.writable === false) return answer(request, noSocket)
     const { source } = request
     if (source instanceof IncomingMessage && Reflect.get(source, "upgrade") === true) {
-      return Effect.zipRight(serve(source, request), empty)
+      return Effect.andThen(serve(source, request), empty)
     }
     return Effect.matchEffect(request.upgrade, {
       onFailure: () => answer(request, noSocket),
-      onSuccess: (socket) => Effect.zipRight(serve(socket, request), empty)
+      onSuccess: (socket) => Effect.andThen(serve(socket, request), empty)
     })
   }
   return Effect.flatMap(HttpServerRequest, (request): App => {

@@ -2,17 +2,19 @@
  * HTTP between the real client and the real routes, for simulations. Each exchange has a socket of its own, and so meets
  * the same faults as a WebSocket. The request is one frame. The response is its head, the pieces of its body, and an end.
  */
-import { HttpServerRequest } from "@effect/platform/HttpServerRequest"
-import type { Socket } from "@effect/platform/Socket"
-import * as Cause from "effect/Cause"
+import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
+import { HttpServerRequest } from "effect/http/HttpServerRequest"
+import type { Socket } from "effect/socket/Socket"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
-import type { App } from "../../../edition/Endpoints.js"
-import * as RpcSockets from "../../../edition/RpcSockets.js"
+import type { App } from "../../../cluster/http/Endpoints.js"
+import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Head, Http } from "./client/http.js"
 import { lost } from "./client/setbacks.js"
+import * as RpcSockets from "./rpc/socketIo.js"
 
 /** No piece of a body is empty. */
 const end = ""
@@ -25,20 +27,20 @@ export const httpOver = (dial: (name: string) => Effect.Effect<Socket>): Http =>
     const slash = url.indexOf("/")
     const socket = yield* dial(url.slice(0, slash))
     const write = yield* RpcSockets.writerOf(socket)
-    const [opened, ended] = [Effect.unsafeMakeLatch(), Effect.unsafeMakeLatch()]
+    const [opened, ended] = [new Microtask.Latch(), new Microtask.Latch()]
     const response: { head?: Head; isWhole?: boolean } = {}
-    const read = RpcSockets.read(socket, () => opened.unsafeOpen(), (frame) => {
+    const read = RpcSockets.read(socket, () => opened.openUnsafe(), (frame) => {
       if (response.head === undefined) {
         const { headers, status } = JSON.parse(String(frame))
         response.head = { status, headers: { get: (name) => headers[name] ?? null } }
       } else if (frame !== end) onText(String(frame), response.head)
       else {
         response.isWhole = true
-        ended.unsafeOpen()
+        ended.openUnsafe()
       }
     })
-    yield* Effect.forkScoped(Effect.zipRight(Effect.ignore(read), ended.open))
-    yield* Effect.forkScoped(
+    yield* Microtask.forkScoped(Effect.andThen(Effect.ignore(read), ended.open))
+    yield* Microtask.forkScoped(
       Effect.ignore(opened.whenOpen(write(JSON.stringify({ url: url.slice(slash), ...request }))))
     )
     yield* ended.await
@@ -59,15 +61,15 @@ const requestIn = (frame: string): HttpServerRequest => {
 
 /** A write fails if its socket has closed. On Effect 3 it dies instead, if the close comes just before it sends. */
 const ignoreClose = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
-  const defects = [...Cause.defects(cause)].filter((defect) => !String(defect).endsWith("(reading 'send')"))
-  return defects.length === 0 || [...Cause.failures(cause)].length > 0 ? Effect.void : Effect.die(defects[0])
+  const defects = [...defectsOf(cause)].filter((defect) => !String(defect).endsWith("(reading 'send')"))
+  return defects.length === 0 || [...errorsOf(cause)].length > 0 ? Effect.void : Effect.die(defects[0])
 }
 
 /** The gateway's side, until the page closes the socket. With `isBuffered` a proxy passes only the whole response on. */
 export const serveHttp = (routes: App, socket: Socket, isBuffered: boolean): Effect.Effect<void> =>
   Effect.scoped(Effect.gen(function*() {
     const write = yield* RpcSockets.writerOf(socket)
-    const [arrived, held] = [Effect.unsafeMakeLatch(), new Array<string>()]
+    const [arrived, held] = [new Microtask.Latch(), new Array<string>()]
     let request = ""
     const send = (frames: ReadonlyArray<string>) => {
       for (const frame of frames) held.push(frame)
@@ -81,9 +83,9 @@ export const serveHttp = (routes: App, socket: Socket, isBuffered: boolean): Eff
       if (body._tag === "Stream") yield* Stream.runForEach(body.stream, (bytes) => send(piecesOf(bytes)))
       yield* send([end])
     })
-    yield* Effect.forkScoped(Effect.catchAllCause(Effect.scoped(respond), ignoreClose))
+    yield* Microtask.forkScoped(Effect.catchCause(Effect.scoped(respond), ignoreClose))
     yield* Effect.ignore(RpcSockets.read(socket, constVoid, (frame) => {
       request = String(frame)
-      arrived.unsafeOpen()
+      arrived.openUnsafe()
     }))
   }))

@@ -15,8 +15,8 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import { type AnyFiber, interruptAll, withFiber } from "../../../actor/internal/fiber.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Durations from "../../../time/Durations.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { secondsOf } from "../../actors/internal/runtime/Waits.js"
 import { type Running, runningIn } from "./work.js"
@@ -28,13 +28,12 @@ const slowMillis = 2_000
 type Ticket = Deferred.Deferred<void>
 
 /** The permits, of any pool, within which a fiber runs or was forked. Each function tells whether its permit is still held. */
-class EnclosingPermits extends Context.Tag("synod/SqlInbox/EnclosingPermits")<
-  EnclosingPermits,
-  ReadonlyArray<() => boolean>
->() {}
+class EnclosingPermits
+  extends Context.Service<EnclosingPermits, ReadonlyArray<() => boolean>>()("synod/SqlInbox/EnclosingPermits")
+{}
 
 const heldPermitsOf = (fiber: AnyFiber): ReadonlyArray<() => boolean> => {
-  const enclosing = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), EnclosingPermits)) ?? []
+  const enclosing = Option.getOrUndefined(Context.getOption(fiber.context, EnclosingPermits)) ?? []
   return enclosing.filter((isHeld) => isHeld())
 }
 
@@ -70,7 +69,7 @@ export class PoolShare {
       withFiber((fiber) => {
         const held = heldPermitsOf(fiber)
         const work = Effect.provideService(transaction, EnclosingPermits, [...held, () => this.holding.has(ticket)])
-        return Effect.zipRight(
+        return Effect.andThen(
           this.enter(env, ticket, fiber),
           watched(env, work, slowMillis, () => this.noteSlow(ticket))
         )
@@ -102,7 +101,7 @@ export class PoolShare {
     this.admit()
     return this.holding.has(ticket)
       ? Effect.void
-      : watched(env, Deferred.await(ticket), env.settings.warnAfter, () => this.warn(env))
+      : watched(env, Microtask.awaitDeferred(ticket), env.settings.warnAfter, () => this.warn(env))
   }
 
   /** One slow transaction must not stop all others. So it brings a spare permit, unless that would be the last connection. */
@@ -125,7 +124,7 @@ export class PoolShare {
   private grant(ticket: Ticket): void {
     this.waiting.delete(ticket)
     this.holding.add(ticket)
-    Deferred.unsafeDone(ticket, Exit.void)
+    Deferred.doneUnsafe(ticket, Exit.void)
   }
 
   private noteSlow(ticket: Ticket): void {

@@ -1,9 +1,9 @@
 /** The table of receipts, as `once` and the sweep use it. The simulator puts one in memory in its place. */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import { hasProperty } from "effect/Predicate"
-import { isOpenOn } from "../../../edition/OpenTransactions.js"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
+import { isOpenOn } from "../../../postgres/OpenTransactions.js"
 import { durableCommit } from "../../../postgres/sql.js"
 import { codeOf } from "../../../postgres/sql.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
@@ -104,7 +104,7 @@ const poolSizeOf = (sql: SqlClient): number => {
 const tableOn = (sql: SqlClient): ReceiptTable => {
   const transaction: ReceiptTable["transaction"] = (body, isolation) =>
     sql.withTransaction(
-      isolation === undefined ? body : Effect.zipRight(query(sql, `SET TRANSACTION ISOLATION LEVEL ${isolation}`), body)
+      isolation === undefined ? body : Effect.andThen(query(sql, `SET TRANSACTION ISOLATION LEVEL ${isolation}`), body)
     )
   return {
     share: new PoolShare(poolSizeOf(sql)),

@@ -1,9 +1,9 @@
 /** The table of waiting messages, as the relay uses it. The simulator puts one in memory in its place. */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { hash } from "node:crypto"
-import { sqlError } from "../../../edition/Postgres.js"
+import { sqlError } from "../../../postgres/client.js"
 import { durableCommit, server } from "../../../postgres/sql.js"
 import { cannotTell, startTime } from "../../../postgres/timeline.js"
 import type { Bodies } from "./body.js"

@@ -1,14 +1,15 @@
 /** Puts the inbox together: its actor, and what it does for the engine of workflows. */
-import { SqlClient } from "@effect/sql/SqlClient"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import { SqlClient } from "effect/sql/SqlClient"
 import { reply } from "../../../actor/declare/Actor.js"
 import { withFiber } from "../../../actor/internal/fiber.js"
-import { isOpenOn } from "../../../edition/OpenTransactions.js"
-import * as Requests from "../../../edition/Requests.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Requests from "../../../fibers/Requests.js"
+import { isOpenOn } from "../../../postgres/OpenTransactions.js"
 import type { Attachment, Ground } from "../../actors/internal/attachments.js"
 import type { Inbox } from "../../actors/internal/calls/Inbox.js"
 import { briefOf } from "../../actors/internal/errors.js"
@@ -27,7 +28,7 @@ import { checkStart, checkTables, upgradeTables } from "./start.js"
 import { type Insertion, insertionOfAll, type Table, tableOf, type Taken, textOf } from "./Table.js"
 import { runningIn } from "./work.js"
 
-class CurrentGround extends Context.Tag("synod/SqlInbox/Ground")<CurrentGround, Ground>() {}
+class CurrentGround extends Context.Service<CurrentGround, Ground>()("synod/SqlInbox/Ground") {}
 
 /** The polls of the relay would otherwise fill the traces of the application. */
 const untraced = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.withTracerEnabled(effect, false)
@@ -48,7 +49,7 @@ export const relayOn = <R>(
   prepare: Effect.Effect<void, unknown, R> = Effect.void
 ) => {
   const fork = (loop: Effect.Effect<void, never, R>) =>
-    Effect.forkScoped(Effect.interruptible(untraced(Requests.outside(loop))))
+    Microtask.forkScoped(Effect.interruptible(untraced(Requests.outside(loop))))
   const wake = Effect.fnUntraced(function*(listed: ReadonlyArray<Taken>) {
     const ground = yield* CurrentGround
     const node = ground.mode.outside(yield* ground.node)
@@ -56,7 +57,7 @@ export const relayOn = <R>(
     if (node === undefined || ground.mode.interval(intervalMillis) === Infinity) return
     const isOwner = yield* Deferred.make<void>()
     yield* fork(poll(node, yield* table, intervalMillis, isOwner, listed))
-    yield* fork(Effect.zipRight(Deferred.await(isOwner), beside(node.env)))
+    yield* fork(Effect.andThen(Microtask.awaitDeferred(isOwner), beside(node.env)))
   })
   const behavior = Relay.on((self) => ({
     Wake: (state) => Effect.as(wake(state.listed), state),
@@ -93,7 +94,7 @@ export const relayOn = <R>(
 const upgradePauseMillis = 5_000
 
 const upgrade = ({ tasks }: Pick<Environment, "tasks">, sql: SqlClient): Effect.Effect<void> =>
-  Effect.catchAll(upgradeTables(sql), (error) => {
+  Effect.catch(upgradeTables(sql), (error) => {
     tasks.warn("inbox index", `the SQL inbox lacks its index, and this host tries again to add it: ${briefOf(error)}`)
     return Effect.delay(Effect.suspend(() => upgrade({ tasks }, sql)), upgradePauseMillis)
   })
@@ -105,14 +106,14 @@ export const behaviorOf = (intervalMillis: number) =>
     (env) =>
       Effect.flatMap(
         SqlClient,
-        (sql) => Effect.zipRight(upgrade(env, sql), sweepRegularlyOn(env, receiptTableOf(sql)))
+        (sql) => Effect.andThen(upgrade(env, sql), sweepRegularlyOn(env, receiptTableOf(sql)))
       ),
     Effect.flatMap(SqlClient, checkTables)
   )
 
 /** Evaluates an Effect that cannot fail with the services of a node. Returns undefined if the node has stopped. */
 const atNode = <A>(env: Environment, effect: Effect.Effect<A>): Effect.Effect<A | undefined> =>
-  Effect.async<A | undefined>((resume) => {
+  Microtask.callback<A | undefined>((resume) => {
     if (env.tasks.run(effect, resume) === undefined) resume(Exit.succeed(undefined))
   })
 

@@ -3,14 +3,13 @@
  * The row therefore describes the Schema of its message.
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import { jsonOf } from "../../../actor/declare/internal/json.js"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Spans from "../../../edition/Spans.js"
+import * as Spans from "../../../fibers/Spans.js"
 import type { JoinedRow, Receiver } from "../../actors/internal/calls/Inbox.js"
 import { Trace } from "../../actors/internal/rows/layouts.js"
 import type { Manifest, Value } from "../../actors/internal/rows/records.js"
@@ -37,7 +36,7 @@ const Body = Schema.Struct({
   format: Text,
   version: Int,
   messageVersion: Int,
-  parts: Schema.Array(Schema.Tuple(Text, Text)),
+  parts: Schema.Array(Schema.Tuple([Text, Text])),
   trace: Schema.optional(Trace)
 })
 
@@ -73,7 +72,7 @@ export const bodiesOf = ({ declared }: Type<never>, rows: ReadonlyArray<JoinedRo
 
     const { format, manifest: { messageVersion, parts, version } } = type
     const needed = [editsPart, ...tagsNeededFor(type, tag).map((one) => partOf("message", one))]
-    const span = Spans.realSpan(Fibers.spanOf(fiber))
+    const span = Spans.realSpan(fiber.cache.span)
     const rest: Partial<typeof Body.Type> = {
       format,
       version,
@@ -116,7 +115,7 @@ export const groupOf = (prefix: string): string =>
 
 /** Throws if the text is not a body. */
 export const contentOf = (text: string): Content => {
-  const decoded = Either.getOrThrowWith(json.decode(JSON.parse(text)), (problem) => new TypeError(problem))
+  const decoded = Result.getOrThrowWith(json.decode(JSON.parse(text)), (problem) => new TypeError(problem))
   const body = decoded as typeof Body.Type // its Schema has decoded it
   const { format, id, messageVersion, parts, tag, trace, type, version } = body
   assertName("the id", id)

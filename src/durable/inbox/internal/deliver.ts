@@ -6,9 +6,9 @@
  */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../edition/time/Durations.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
 import { lastSend } from "../../../protocols/durable-actors/Owner.js"
+import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { type DeliveryRequest, relayId, relayType } from "../../actors/internal/calls/Inbox.js"
 import { briefOf } from "../../actors/internal/errors.js"
 import type { Node } from "../../actors/internal/node.js"
@@ -88,7 +88,7 @@ export const deliver = (
     return yield* inTurn(node.env, key, takeUpTo(prefixes[next]!, bounds[next]!))
   })
 
-  const attempt = Effect.catchAllCause(takeSome, (cause: Cause.Cause<unknown>) =>
+  const attempt = Effect.catchCause(takeSome, (cause: Cause.Cause<unknown>) =>
     Effect.sync(() => {
       obstacle = briefOf(cause)
       return "later" as const

@@ -5,6 +5,7 @@
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
 import { answered } from "./polls.js"
@@ -35,7 +36,7 @@ const readNext = (env: Environment, table: Table, lookups: Lookups): void => {
   const read = answered(table.rangesOf(batch.flatMap(({ prefixes }) => prefixes)))
   env.tasks.run(Effect.withTracerEnabled(read, false), (exit) => {
     for (const { prefixes, result } of batch) {
-      Deferred.unsafeDone(result, Exit.map(exit, (found) => prefixes.map((prefix) => found.get(prefix))))
+      Deferred.doneUnsafe(result, Exit.map(exit, (found) => prefixes.map((prefix) => found.get(prefix))))
     }
     lookups.isReading = false
     readNext(env, table, lookups)
@@ -55,7 +56,7 @@ export const lookUp = (
     (lookup) => {
       lookups.waiting.add(lookup)
       readNext(env, table, lookups)
-      return Deferred.await(lookup.result)
+      return Microtask.awaitDeferred(lookup.result)
     },
     (lookup) => Effect.sync(() => lookups.waiting.delete(lookup))
   )

@@ -1,7 +1,7 @@
 /** `SqlInbox.once`. */
-import { SqlClient } from "@effect/sql/SqlClient"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import { SqlClient } from "effect/sql/SqlClient"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import { inboxOf } from "../../actors/internal/calls/Inbox.js"
 import { Attempt } from "../../actors/internal/jobs/Attempt.js"

@@ -1,6 +1,6 @@
 /** Reads the inbox inside an open transaction of the application, whose pool may have no connection left for the relay. */
-import type { SqlClient } from "@effect/sql/SqlClient"
 import * as Effect from "effect/Effect"
+import type { SqlClient } from "effect/sql/SqlClient"
 import type { Peeked } from "../../actors/internal/calls/Inbox.js"
 import { query, schemaName } from "./schema.js"
 import { isOfReceiver } from "./Table.js"

@@ -2,8 +2,9 @@
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../edition/time/Durations.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { call, targetOf } from "../../actors/internal/calls/calls.js"
 import type { InboxFigures } from "../../actors/internal/calls/Inbox.js"
 import { briefOf, Refused } from "../../actors/internal/errors.js"
@@ -52,25 +53,25 @@ export const checkOwner = Effect.fnUntraced(function*(node: Node, table: Table, 
 export const owners = new WeakSet<Environment>()
 
 /** For each queue of a host, a latch for each fiber that has its turn or waits for it. Only the first one is open. */
-const turns = new WeakMap<Environment, Map<string, Set<Effect.Latch>>>()
+const turns = new WeakMap<Environment, Map<string, Set<Microtask.Latch>>>()
 
 /** Lets the fibers of a host work one after the other, in the order of their arrival. */
 export const inTurn = <A, E>(env: Environment, name: string, work: Effect.Effect<A, E>): Effect.Effect<A, E> => {
-  const queues = cached(turns, env, () => new Map<string, Set<Effect.Latch>>())
+  const queues = cached(turns, env, () => new Map<string, Set<Microtask.Latch>>())
   return Effect.acquireUseRelease(
     Effect.sync(() => {
-      const queue = cached(queues, name, () => new Set<Effect.Latch>())
-      const turn = Effect.unsafeMakeLatch(queue.size === 0)
+      const queue = cached(queues, name, () => new Set<Microtask.Latch>())
+      const turn = new Microtask.Latch(queue.size === 0)
       queue.add(turn)
       return { queue, turn }
     }),
-    ({ turn }) => Effect.zipRight(turn.await, work),
+    ({ turn }) => Effect.andThen(turn.await, work),
     ({ queue, turn }) =>
       Effect.sync(() => {
         queue.delete(turn)
         const [first] = queue
         if (first === undefined) queues.delete(name)
-        else first.unsafeOpen()
+        else first.openUnsafe()
       })
   )
 }
@@ -186,7 +187,7 @@ export const poll = (
 
   return Effect.matchCause(round, { onFailure: report, onSuccess: (millis) => millis }).pipe(
     Effect.flatMap((millis) => millis === 0 ? Effect.void : Durations.sleep(millis)),
-    Effect.forever,
+    Microtask.forever,
     Effect.ensuring(Effect.sync(() => {
       backlogs.delete(env)
       owners.delete(env)

@@ -9,8 +9,10 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { createHash } from "node:crypto"
-import * as Durations from "../../../edition/time/Durations.js"
+import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { codeOf, isSqlState, reasonOf } from "../../../postgres/sql.js"
+import * as Durations from "../../../time/Durations.js"
 import { InReceipt } from "../../actors/internal/calls/Inbox.js"
 import { briefOf } from "../../actors/internal/errors.js"
 import { inTime } from "../../actors/internal/operations/overview.js"
@@ -27,7 +29,7 @@ export const isTransient = (error: unknown): boolean => {
   return !isSqlState(code) || transientStates.test(code)
 }
 
-const errorsIn = (cause: Cause.Cause<unknown>) => [...Cause.failures(cause), ...Cause.defects(cause)]
+const errorsIn = (cause: Cause.Cause<unknown>) => [...errorsOf(cause), ...defectsOf(cause)]
 
 /** A deadlock or a serialization failure, after which PostgreSQL asks for the whole transaction again. */
 const isConflict = (error: unknown): boolean => /^40(001|P01)$/.test(codeOf(error) ?? "")
@@ -93,7 +95,7 @@ const changeWithReceipt = Effect.fnUntraced(function*<E, R>(
   const result = yield* change.pipe(
     Effect.provideService(InReceipt, true),
     // a change that has failed because its connection is lost must be repeated, whatever it has made of that error
-    Effect.catchAllCause((cause) => Effect.zipRight(table.checkConnection, Effect.fail(new Rollback(cause))))
+    Effect.catchCause((cause) => Effect.andThen(table.checkConnection, Effect.fail(new Rollback(cause))))
   )
   yield* inserted.complete(result)
   return { key, result, isSkipped: false }
@@ -169,9 +171,9 @@ const sweepMillis = 20_000
 
 export const sweepRegularlyOn = (env: Environment, table: ReceiptTable): Effect.Effect<never> =>
   sweep(env, table).pipe(
-    Effect.catchAllCause((cause) =>
+    Effect.catchCause((cause) =>
       Effect.sync(() => env.tasks.warn("receipts", `the receipts of the SQL inbox are not deleted: ${briefOf(cause)}`))
     ),
-    Effect.zipRight(Durations.sleep(sweepMillis)),
-    Effect.forever
+    Effect.andThen(Durations.sleep(sweepMillis)),
+    Microtask.forever
   )

@@ -2,15 +2,15 @@
  * The tables of the inbox, which the application owns. They have a schema of their own, so that its migration tool leaves them alone.
  * Statements are written for the default schema, and `query` puts the chosen one in its place.
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Config from "effect/Config"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { read } from "../../../cluster/internal/settings/written.js"
-import { isOpenOn } from "../../../edition/OpenTransactions.js"
-import { sqlError, unpreparedValues } from "../../../edition/Postgres.js"
+import { sqlError, unpreparedValues } from "../../../postgres/client.js"
+import { isOpenOn } from "../../../postgres/OpenTransactions.js"
 import { checkedSchema } from "../../../postgres/schema.js"
 import { codeOf, identifier, quoted, reasonOf } from "../../../postgres/sql.js"
 import { afterId, afterPrefix, afterType, prefixOfExecutions } from "./body.js"
@@ -19,7 +19,7 @@ export const defaultSchema = "synod_inbox"
 
 export const schemaVariable = "SYNOD_INBOX_SCHEMA"
 
-export class InboxSchema extends Context.Tag("synod/SqlInbox/Schema")<InboxSchema, string>() {}
+export class InboxSchema extends Context.Service<InboxSchema, string>()("synod/SqlInbox/Schema") {}
 
 export const checkedName = (name: string): string => checkedSchema("the SQL inbox", name)
 
@@ -36,7 +36,7 @@ const nameIn = (text: string): string => {
 const configured = Effect.suspend(() => {
   // on Effect 4, `Config` hides an empty variable
   const otherwise = process.env[schemaVariable] === "" ? "" : defaultSchema
-  return Effect.map(Effect.orDie(Config.withDefault(Config.string(schemaVariable), otherwise)), nameIn)
+  return Effect.map(Effect.orDie(Config.withDefault(Config.String(schemaVariable), otherwise)), nameIn)
 })
 
 /** The name of the schema that the running fiber uses. */
@@ -184,8 +184,8 @@ export const readCommitted = <A>(sql: SqlClient, statements: Effect.Effect<A, Sq
     if (isOpenOn(sql, context)) return statements
     const level = query(sql, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
     // the client takes a failed COMMIT or ROLLBACK for a defect
-    return Effect.catchAllDefect(
-      sql.withTransaction(Effect.zipRight(level, statements)),
+    return Effect.catchDefect(
+      sql.withTransaction(Effect.andThen(level, statements)),
       (defect) => Effect.fail(sqlError(reasonOf(defect), defect))
     )
   })

@@ -3,14 +3,13 @@
  * fibers it is Effect's own client. The running fiber decides, because an application's services keep the client that built them.
  */
 import { PgClient } from "@effect/sql-pg/PgClient"
-import { SqlClient } from "@effect/sql/SqlClient"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { SqlClient } from "effect/sql/SqlClient"
 import { fiberHere, withFiber } from "../../../actor/internal/fiber.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import { isOpenOn } from "../../../edition/OpenTransactions.js"
-import { type Limit, limitedParts } from "../../../edition/Statements.js"
+import { isOpenOn } from "../../../postgres/OpenTransactions.js"
 import { receiptTableOf, receiptTables } from "./ReceiptTable.js"
+import { type Limit, limitedParts } from "./statements.js"
 import { runningIn } from "./work.js"
 
 const isBackgroundWork = (): boolean => {
@@ -25,14 +24,14 @@ export const withSharedClient = Effect.fnUntraced(function*(services: Context.Co
   const withPermit: Limit = (effect) =>
     withFiber((fiber) => {
       const running = runningIn(fiber)
-      const hasConnection = isOpenOn(client, Fibers.contextOf(fiber))
+      const hasConnection = isOpenOn(client, fiber.context)
       return running === undefined || hasConnection ? effect : table.share.withPermit(running.env, effect)
     })
   const permit = withFiber((fiber) => {
     const running = runningIn(fiber)
     return running === undefined ? Effect.void : table.share.reserve(running)
   })
-  const reserve = Effect.zipRight(permit, client.reserve)
+  const reserve = Effect.andThen(permit, client.reserve)
   const limited = yield* limitedParts(client, withPermit, permit)
 
   const sharedOf = (own: typeof client, ofBackground: typeof limited.statements) => {

@@ -1,9 +1,9 @@
 /** The checks at the start of a host. They come before it joins its cluster, so a host that is refused has taken no row. */
-import type { SqlClient } from "@effect/sql/SqlClient"
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../edition/time/Durations.js"
+import type { SqlClient } from "effect/sql/SqlClient"
 import { codeOf, identifier } from "../../../postgres/sql.js"
 import { isImporter } from "../../../protocols/durable-actors/Imports.js"
+import * as Durations from "../../../time/Durations.js"
 import { relayId, relayType } from "../../actors/internal/calls/Inbox.js"
 import { briefOf } from "../../actors/internal/errors.js"
 import { inTime } from "../../actors/internal/operations/overview.js"
@@ -109,7 +109,7 @@ const checkRecorded = (recorded: number, table: Table, reads = 1): Effect.Effect
     onSuccess: ([identity, owner]) => Effect.orDie(checkIdentity(recorded, identity, owner)),
     onFailure: (error) => {
       if (reads < maxReads && codeOf(error) !== undefinedTable) {
-        return Effect.zipRight(Durations.sleep(1_000), checkRecorded(recorded, table, reads + 1))
+        return Effect.andThen(Durations.sleep(1_000), checkRecorded(recorded, table, reads + 1))
       }
       const text = `the store of this host has a SQL inbox, and the host cannot read its own: ${briefOf(error)}`
       return Effect.die(new Error(`${text}. ${ownStore}`))
@@ -123,7 +123,7 @@ export const checkStart = (
   prepare: Effect.Effect<void, unknown>
 ): Effect.Effect<void> => {
   const checks = Effect.gen(function*() {
-    yield* Effect.catchAll(prepare, () => Effect.void)
+    yield* Effect.catch(prepare, () => Effect.void)
     const owner = yield* table.owner
     const token = owner === undefined ? undefined : yield* tokenIn(store)
     if (token === undefined) return
@@ -132,7 +132,7 @@ export const checkStart = (
   })
   const view = inTime(Effect.suspend(() => store.coordinate([], [])), patienceMillis)
   const recorded = Effect.match(view, { onSuccess: recordedIn, onFailure: () => 0 })
-  const checked = Effect.catchAll(inTime(checks, patienceMillis), () => Effect.void)
+  const checked = Effect.catch(inTime(checks, patienceMillis), () => Effect.void)
   return Effect.all([recorded, checked], { concurrency: 2 }).pipe(
     Effect.flatMap(([identity]) => identity === 0 ? Effect.void : checkRecorded(identity, table)),
     Effect.interruptible

@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import { concurrently } from "../../../edition/Waits.js"
+import { concurrently } from "../../../fibers/Waits.js"
+import * as OldStream from "../../../old/Stream.js"
 import { Attempt } from "../../actors/internal/jobs/Attempt.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { actorRow, collectionRow, deadLetterRow, jobRow, type Value } from "../../actors/internal/rows/records.js"
@@ -63,7 +63,7 @@ const rowOf = ({ store }: Environment, { name }: Type<never>, id: string) => {
 
 /** Makes a read see each step that was answered before. */
 const fresh = <A>({ store }: Environment, read: Read<A>): Read<A> =>
-  Effect.zipRight(Effect.suspend(() => store.coordinate([], [])), read)
+  Effect.andThen(Effect.suspend(() => store.coordinate([], [])), read)
 
 const executionOf = Effect.fnUntraced(function*(env: Environment, id: string) {
   const [row] = yield* env.store.get([rowOf(env, Execution, id)])
@@ -144,7 +144,7 @@ const ofJob = (attempt: Attempt): Running => {
 
 /** Returns undefined outside of a job, an activity, a compensation and a queue's worker. */
 export const runningIn = (fiber: AnyFiber): Running | undefined => {
-  const context = Fibers.contextOf(fiber)
+  const context = fiber.context
   const item = Option.getOrUndefined(Context.getOption(context, CurrentItem))
   if (item !== undefined) return ofItem(item)
   const scene = sceneOf(fiber)
@@ -163,7 +163,7 @@ export const runningIn = (fiber: AnyFiber): Running | undefined => {
  */
 const openJobs = Effect.fnUntraced(function*({ store }: Environment, jobKeys: ReadonlySet<string>) {
   const keysIn = (rows: Stream.Stream<Row, ActorStoreError>, keyOf: (row: Row) => string) =>
-    Stream.mapConcat(rows, (row) => readable(() => keyOf(row)).filter((key) => jobKeys.has(key)))
+    OldStream.mapConcat(rows, (row) => readable(() => keyOf(row)).filter((key) => jobKeys.has(key)))
   const letters = keysIn(rowsOf(store, "dead_letters"), ([, , value]) => deadLetterRow.decode(value).origin)
   const jobs = keysIn(rowsOf(store, "jobs"), ([, , value]) => jobRow.decode(value).key)
   const shelved = keysIn(rowsOf(store, "actors", shelfPrefix), ([, key]) => key.slice(shelfKey("").length))

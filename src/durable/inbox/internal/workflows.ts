@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { checkUntestedEffect } from "../../../actor/internal/untestedEffect.js"
-import { type AnyDeferred, type AnyWorkflow, nameOf, parseToken } from "../../../edition/Workflows.js"
+import { type AnyDeferred, type AnyWorkflow, nameOf, parseToken } from "../../workflows/internal/effectWorkflows.js"
 import { Execution, Interrupt } from "../../workflows/internal/execution/declaration.js"
 import { executionIdOf } from "../../workflows/internal/execution/ids.js"
 import type { AnyExit } from "../../workflows/internal/exits.js"
@@ -18,8 +18,8 @@ export const startBody = Effect.fnUntraced(function*(workflow: AnyWorkflow, fiel
 })
 
 export const signalBody = Effect.fnUntraced(function*(deferred: AnyDeferred, token: string, exit: AnyExit) {
-  const schema: Schema.Schema<AnyExit, AnyExit> = Reflect.get(deferred, "exitSchema") as never // Effect's engine encodes with it too
-  const encoded = yield* Effect.orDie(Schema.encodeUnknown(schema)(exit))
+  const schema: Schema.Codec<AnyExit, AnyExit> = Reflect.get(deferred, "exitSchema") as never // Effect's engine encodes with it too
+  const encoded = yield* Effect.orDie(Schema.encodeUnknownEffect(schema)(exit))
   const { actorId, message } = signalOf({ ...parseToken(token), exit: encoded }, deferred, Infinity)
   return yield* bodyOf(Execution, actorId, yield* message)
 })

@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import { ended, withFiber } from "../../../actor/internal/fiber.js"
 import { lifted } from "../../../actor/internal/generators.js"
 import { refusePromise } from "../../../core/internal/promises.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Durations from "../../../time/Durations.js"
 import { call, type Target, targetOf } from "../../actors/internal/calls/calls.js"
 import { inboxOf } from "../../actors/internal/calls/Inbox.js"
 import { Attempt } from "../../actors/internal/jobs/Attempt.js"
@@ -63,8 +63,8 @@ const isInDoubt = (job: Job, run: Head): boolean => doomed.has(job) || (run.key 
 /** The call is not one of the job. Its automatic key would give each later attempt the first answer. */
 const askShard = (shard: Target, begin: Of<"Begin">): Effect.Effect<void, Hopeless | Parked> =>
   call(shard, begin, "ask", undefined).pipe(
-    Effect.mapInputContext((context: Context.Context<never>) => Context.omit(CurrentOrigin)(context)),
-    Effect.catchAll(() => Effect.succeed("wait")),
+    Effect.updateContext((context: Context.Context<never>) => Context.omit(CurrentOrigin)(context)),
+    Effect.catch(() => Effect.succeed("wait")),
     Effect.flatMap((answer): Effect.Effect<void, Hopeless | Parked> => {
       if (answer === "cut off") return Effect.fail(new Hopeless({ message: cutOff }))
       return answer === "begin" ? Effect.void : postponed(Durations.sleep(askAgainMillis))

@@ -2,9 +2,9 @@
  * Keeps a task from running after a cancellation that has committed in the SQL inbox. The polls of the inbox may come too late,
  * so an attempt has the rows of its lane delivered before it begins, and `SqlInbox.once` looks again in its transaction.
  */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../edition/time/Durations.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Durations from "../../../time/Durations.js"
 import type { Target } from "../../actors/internal/calls/calls.js"
 import { briefMillis, deliverWaiting } from "../../actors/internal/calls/deliverWaiting.js"
 import type { Inbox } from "../../actors/internal/calls/Inbox.js"
@@ -39,7 +39,7 @@ export const takeRows = (
   cancellations.set(attempt, isCancelled)
 
   // the timeout of the attempt would count as a failure
-  const timeout = Math.min(env.settings.timeout, Duration.toMillis(settings.timeout ?? env.settings.jobTimeout) / 2)
+  const timeout = Math.min(env.settings.timeout, clampedMillis(settings.timeout ?? env.settings.jobTimeout) / 2)
   const delivery = Effect.acquireUseRelease(
     Effect.sync(() => awaitingRows.add(attempt.job)),
     () => deliverWaiting(node, type.name, id, { lane, timeout }),

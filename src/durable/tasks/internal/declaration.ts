@@ -16,7 +16,7 @@ import { Message, Request } from "../../../actor/declare/Actor.js"
 import { make, map } from "../../../actor/declare/DurableActor.js"
 import type { Collections } from "../../../actor/declare/internal/collections.js"
 import type { Tagged } from "../../../actor/internal/types.js"
-import { untyped } from "../../../edition/Schemas.js"
+import { untyped } from "../../../network/codec/tree/Schemas.js"
 import { Earlier } from "../../actors/internal/jobs/Shelf.js"
 import { CauseCount } from "../../actors/internal/operations/TaskCauses.js"
 import { Value } from "../../actors/internal/rows/layouts.js"
@@ -56,13 +56,13 @@ export type State = typeof State.Type
 /** What format 8 has stored beside these. */
 const formerFields = ["lastPriority", "ready.job", "parked.job"]
 
-const Outcome = Schema.Literal("Succeeded", "Cancelled")
+const Outcome = Schema.Literals(["Succeeded", "Cancelled"])
 export type Outcome = typeof Outcome.Type
 
 const tagged = <const Tag extends string, Fields extends Schema.Struct.Fields>(tag: Tag, fields: Fields) =>
   Schema.Struct({ _tag: Schema.Literal(tag), ...fields })
 
-const Status = Schema.Union(
+const Status = Schema.Union([
   tagged("Delayed", { dueAt: optional(Num) }),
   tagged("Waiting", {}),
   tagged("Running", { isFollowed: Flag }),
@@ -71,7 +71,7 @@ const Status = Schema.Union(
   tagged("Succeeded", {}),
   tagged("Cancelled", {}),
   tagged("Unknown", {})
-)
+])
 export type Status = typeof Status.Type
 
 /**
@@ -95,17 +95,17 @@ const collections = {
   /** By `idOf`. */
   tasks: map(Text, Stored),
   /** By priority and number. */
-  ready: map(Schema.Tuple(Int, Int), Ticket),
+  ready: map(Schema.Tuple([Int, Int]), Ticket),
   /** Likewise, the tasks whose next attempt is due. */
-  retries: map(Schema.Tuple(Int, Int), Ticket),
+  retries: map(Schema.Tuple([Int, Int]), Ticket),
   /** By lane, priority and number. */
-  parked: map(Schema.Tuple(Text, Int, Int), Ticket),
+  parked: map(Schema.Tuple([Text, Int, Int]), Ticket),
   /** By lane, the tasks that await another attempt. */
   held: map(Text, Slot),
   /** By `idOf`, for as long as `retention` says. */
   outcomes: map(Text, Outcome),
   /** By `indexKeyOf`, the serial key of each task that also has a key, while it is stored or in the window. */
-  serialKeys: map(Schema.Tuple(Text, Text), Text)
+  serialKeys: map(Schema.Tuple([Text, Text]), Text)
 }
 
 export type Self = AnySelf<Tagged, never, Tagged> & {
@@ -113,7 +113,7 @@ export type Self = AnySelf<Tagged, never, Tagged> & {
 }
 
 /** The tags have the name, because a deploy that replaces a type by one with the same tags is refused as a forgotten rename. */
-const messagesOf = (name: string, payload: Schema.Schema<unknown, unknown>) => {
+const messagesOf = (name: string, payload: Schema.Codec<unknown, unknown>) => {
   const tag = <Tag extends string>(tag: Tag) => `${name}.${tag}` as Tag // the types use the short tags
   return {
     /** The payload must be the last field here and in `Run`. A shard that cannot read it gets an `UnreadPayload`. */
@@ -127,7 +127,7 @@ const messagesOf = (name: string, payload: Schema.Schema<unknown, unknown>) => {
     /** An attempt asks whether it may begin. `job` is its idempotency key, and `epoch` that of its host. */
     Begin: Request(tag("Begin"), {
       payload: { ...numbered, job: Text, epoch: Int, isFirst: Flag },
-      success: Schema.Literal("begin", "wait", "cut off")
+      success: Schema.Literals(["begin", "wait", "cut off"])
     }),
     Due: Message(tag("Due"), { id: Text }),
     Succeeded: Message(tag("Succeeded"), numbered),
@@ -146,9 +146,9 @@ export type Messages = ReturnType<typeof messagesOf>
 export type Of<Tag extends keyof Messages> = InstanceType<Messages[Tag]>
 
 export interface Settings {
-  readonly payload: Schema.Schema.Any
+  readonly payload: Schema.Top
   readonly retry?: Schedule.Schedule<unknown, unknown> | undefined
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   readonly concurrency?: number | undefined
   readonly atMostOnce: boolean
   /** In milliseconds. With 0 no outcome is kept. */

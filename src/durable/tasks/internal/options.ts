@@ -1,6 +1,8 @@
 /** The options with which a task is added and found, and their checks. Each check throws a `RangeError`. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as OldDuration from "../../../old/Duration.js"
 import { assertKnown } from "../../actors/internal/stores/options.js"
 import type { Definition, Of } from "./declaration.js"
 import type { Keys } from "./names.js"
@@ -25,7 +27,7 @@ export interface AddOptions {
   /** The earliest time at which it runs. */
   readonly at?: Date | undefined
   /** The least time for which it waits. */
-  readonly after?: Duration.DurationInput | undefined
+  readonly after?: Duration.Input | undefined
   /**
    * It replaces the task with this key that waits, is retried or has failed, and follows one that is running. A key has up to 255
    * characters, and is unique within its serial key.
@@ -60,9 +62,9 @@ const optionalKey = (title: string, name: string, key: unknown): string =>
   key === undefined ? "" : checkedKey(title, name, key)
 
 /** A negative duration counts as none, as the time until a moment that has passed does. */
-export const millisOf = (title: string, name: string, duration: Duration.DurationInput): number => {
-  const decoded = Number.isNaN(duration) ? undefined : Option.getOrUndefined(Duration.decodeUnknown(duration))
-  const millis = decoded === undefined ? NaN : Duration.toMillis(decoded)
+export const millisOf = (title: string, name: string, duration: Duration.Input): number => {
+  const decoded = Number.isNaN(duration) ? undefined : Option.getOrUndefined(OldDuration.decodeUnknown(duration))
+  const millis = decoded === undefined ? NaN : clampedMillis(decoded)
   if (Number.isFinite(millis)) return millis
   throw new RangeError(`${title}: ${name} must be a finite duration, got ${String(duration)}`)
 }

@@ -2,11 +2,12 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import { type AnyWorkflow, type Engine as WorkflowEngine, type Methods, nameOf } from "../../../edition/Workflows.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Ground } from "../../actors/internal/attachments.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import type { RunningWork } from "../../actors/internal/runtime/Shutdown.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
+import { type AnyWorkflow, type Engine as WorkflowEngine, type Methods, nameOf } from "./effectWorkflows.js"
 import { metricsOf } from "./metrics.js"
 import type { Settings } from "./settings.js"
 
@@ -17,7 +18,7 @@ import type { Settings } from "./settings.js"
  * @since 0.5.0
  * @category annotations
  */
-export class Version extends Context.Reference<Version>()("synod/ActorWorkflows/Version", { defaultValue: () => 1 }) {}
+export const Version = Context.Reference("synod/ActorWorkflows/Version", { defaultValue: () => 1 })
 
 export const versionOf = (workflow: AnyWorkflow): number => {
   const version: number = Context.get(workflow.annotations, Version)
@@ -68,7 +69,7 @@ export class Engine {
   /** By the names of the workflows, and by their versions. */
   private readonly registrations = new Map<string, Map<number, Registration>>()
   /** It opens at the next registration. */
-  private registered = Effect.unsafeMakeLatch()
+  private registered = new Microtask.Latch()
   private closings = 0
   private lastChange = { closings: 0, at: 0 }
 
@@ -91,8 +92,8 @@ export class Engine {
       }
       versions.set(version, registration)
       const { registered } = this
-      this.registered = Effect.unsafeMakeLatch()
-      registered.unsafeOpen()
+      this.registered = new Microtask.Latch()
+      registered.openUnsafe()
     })
     const remove = Effect.suspend(() => {
       versions.delete(version)
@@ -103,7 +104,7 @@ export class Engine {
       metricsOf(env, name) // its counters begin at 0
       return Effect.sync(() => env.shutdown.resume())
     })
-    return Effect.acquireRelease(Effect.zipRight(add, resume), () => remove)
+    return Effect.acquireRelease(Effect.andThen(add, resume), () => remove)
   }
 
   /** Returns how long a missing body still blocks nothing. `now` is the time since the node's start. A layer takes `closingMillis` to close. */
@@ -130,9 +131,9 @@ export class Engine {
   awaitChange(name: string, version: number, found: Registration | undefined): Effect.Effect<void> {
     return Effect.suspend(() => {
       if (this.find(name, version) !== found) return Effect.void
-      return Effect.zipRight(this.registered.await, this.awaitChange(name, version, found))
+      return Effect.andThen(this.registered.await, this.awaitChange(name, version, found))
     })
   }
 }
 
-export class CurrentEngine extends Context.Tag("synod/ActorWorkflows/Engine")<CurrentEngine, Engine>() {}
+export class CurrentEngine extends Context.Service<CurrentEngine, Engine>()("synod/ActorWorkflows/Engine") {}

@@ -2,11 +2,11 @@
  * Notices the loops of `Effect.retry` in the application's code, whose failures never reach the engine. Effect gives each further
  * attempt the input of its Schedule. That is the last failure of the fiber in a retry, and a success in `Effect.repeat`.
  */
-import * as Cause from "effect/Cause"
+import type * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import { iterationOf, repetitionsOf } from "../../../edition/Loops.js"
+import { errorsOf } from "../../../fibers/Causes.js"
+import { iterationOf, repetitionsOf } from "../../../fibers/Loops.js"
 
 export interface Retry {
   readonly fiber: AnyFiber
@@ -28,7 +28,7 @@ export class RetryWatch {
   readonly onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => void this.lastFailures.set(fiber, cause)
 
   readonly onOperation = (fiber: AnyFiber): void => {
-    const context = Fibers.contextOf(fiber)
+    const context = fiber.context
     if (context === this.lastContext) return
     this.lastContext = context
     const iteration = iterationOf(context)
@@ -37,7 +37,7 @@ export class RetryWatch {
     this.seen.add(iteration)
     const [{ input: error }, last] = [iteration, this.lastFailures.get(fiber)]
     this.lastFailures.delete(fiber)
-    if (last !== undefined && [...Cause.failures(last)].includes(error)) {
+    if (last !== undefined && [...errorsOf(last)].includes(error)) {
       this.onRetry({ fiber, count, error, iteration })
     }
   }

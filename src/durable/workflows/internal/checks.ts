@@ -1,9 +1,9 @@
 /** What a model check shows of executions: their results to claims, and their events to the reader of a counterexample. */
-import * as Cause from "effect/Cause"
 import * as Schema from "effect/Schema"
-import { type AnyWorkflow, jsonOf, nameOf } from "../../../edition/Workflows.js"
+import { errorsOf } from "../../../fibers/Causes.js"
 import type { Presentation } from "../../actors/internal/attachments.js"
 import type { JournalRecord, NoteRecord, StepRecord } from "../../actors/internal/journal/Journal.js"
+import { type AnyWorkflow, jsonOf, nameOf } from "./effectWorkflows.js"
 import {
   describeKey,
   type Entry,
@@ -29,7 +29,7 @@ const executionsOf: Presentation["executionsOf"] = (given, { ids, rowsOf, stateO
     const payload = [...history.values()].find(({ kind }) => kind === "payload")
     if (payload === undefined) return []
     const exit = hasEnded(status) ? exitOf(history.get(length - 1)!.value) : undefined
-    const errors = exit?._tag === "Failure" ? [...Cause.failures(exit.cause)] : []
+    const errors = exit?._tag === "Failure" ? [...errorsOf(exit.cause)] : []
     return {
       executionId: executionIdIn(id),
       payload: decode(workflow.payloadSchema, JSON.parse(payload.value)),

@@ -41,7 +41,7 @@ export class Client {
     if (request._tag === "Start") {
       // a committed start comes first, but a direct one also works while the application's database does not
       const delivery = deliverWaiting(node, Execution.name, id, { timeout: briefMillis })
-      return Effect.zipRight(Effect.catchAll(delivery, () => Effect.void), answered)
+      return Effect.andThen(Effect.catch(delivery, () => Effect.void), answered)
     }
     const isInDoubt = mayHaveOvertaken[request._tag]
     if (isInDoubt === undefined) return answered
@@ -81,7 +81,7 @@ export class Client {
         const found = numbered.find(({ event }) => kinds.some((kind) => kind === event))
         return found === undefined ? from(last) : Effect.succeed(found.number)
       })
-    const first = Effect.catchAll(
+    const first = Effect.catch(
       from(after),
       (error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error)
     )

@@ -4,9 +4,10 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
-import { type AnyWorkflow, interruption, jsonOf } from "../../../edition/Workflows.js"
+import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
 import { briefOf, textOf } from "../../actors/internal/errors.js"
 import { defectOf, type Detail, details, jsonOfDefect, printDefect } from "./defects.js"
+import { type AnyWorkflow, interruption, jsonOf } from "./effectWorkflows.js"
 
 export type AnyExit = Exit.Exit<unknown, unknown>
 
@@ -55,7 +56,7 @@ export const jsonWithin = (value: unknown, maxBytes: number): string => {
 export const textOfExit = (exit: AnyExit, maxBytes: number, detail: Detail = details.none): string => {
   const stored: Stored = exit._tag === "Success"
     ? { value: exit.value }
-    : storedFailure([...Cause.failures(exit.cause)], [...Cause.defects(exit.cause)], maxBytes, detail)
+    : storedFailure([...errorsOf(exit.cause)], [...defectsOf(exit.cause)], maxBytes, detail)
   return jsonWithin(stored, maxBytes)
 }
 
@@ -64,7 +65,7 @@ export const causeOf = (errors: ReadonlyArray<unknown>, defects: ReadonlyArray<u
     ...errors.map((one) => Cause.fail(one)),
     ...defects.map((one) => Cause.die(one))
   ]
-  return parts.length === 0 ? interruption : parts.reduce((all, one) => Cause.sequential(all, one))
+  return parts.length === 0 ? interruption : parts.reduce((all, one) => Cause.combine(all, one))
 }
 
 /** Returns an exit whose value and errors are still encoded. Effect decodes the defects of a deferred itself. */
@@ -82,14 +83,14 @@ export const hasDefects = (text: string): boolean => !isSuccess(text) && !text.e
 /** Returns a short text of a failure, for operators. */
 export const describeExit = (text: string): string => {
   const exit = exitOf(text)
-  return exit._tag === "Success" ? "" : Cause.isInterruptedOnly(exit.cause) ? "it was interrupted" : briefOf(exit.cause)
+  return exit._tag === "Success" ? "" : Cause.hasInterruptsOnly(exit.cause) ? "it was interrupted" : briefOf(exit.cause)
 }
 
 const maxPrinted = 5
 
 /** Returns the errors and defects of a failure with their fields, stacks and causes, on several lines. */
 export const detailOfCause = (cause: Cause.Cause<unknown>): string =>
-  [...Cause.failures(cause), ...Cause.defects(cause)].slice(0, maxPrinted)
+  [...errorsOf(cause), ...defectsOf(cause)].slice(0, maxPrinted)
     .map((one) => one instanceof Error ? printDefect(jsonOfDefect(one, details.full)) : textOf(one)).join("\n")
 
 /** The same for a stored exit. It is empty for a success. */
@@ -101,20 +102,20 @@ export const detailOfExit = (text: string): string => {
 const convert = (
   { errorSchema, successSchema }: AnyWorkflow,
   exit: AnyExit,
-  by: (schema: Schema.Schema<unknown, unknown>) => (value: unknown) => Effect.Effect<unknown, unknown>
+  by: (schema: Schema.Codec<unknown, unknown>) => (value: unknown) => Effect.Effect<unknown, unknown>
 ): Effect.Effect<AnyExit, unknown> =>
   exit._tag === "Success"
     ? Effect.map(by(jsonOf(successSchema))(exit.value), Exit.succeed)
     : Effect.map(
-      Effect.forEach([...Cause.failures(exit.cause)], (error) => by(jsonOf(errorSchema))(error)),
-      (errors) => Exit.failCause(causeOf(errors, [...Cause.defects(exit.cause)]))
+      Effect.forEach([...errorsOf(exit.cause)], (error) => by(jsonOf(errorSchema))(error)),
+      (errors) => Exit.failCause(causeOf(errors, [...defectsOf(exit.cause)]))
     )
 
 export const encodeValue = (schema: unknown, value: unknown): Effect.Effect<unknown, unknown> =>
-  Effect.suspend(() => Schema.encodeUnknown(jsonOf(schema))(value))
+  Effect.suspend(() => Schema.encodeUnknownEffect(jsonOf(schema))(value))
 
 export const decodeResult = (workflow: AnyWorkflow, text: string): Effect.Effect<AnyExit, unknown> =>
-  convert(workflow, exitOf(text), (schema) => Schema.decodeUnknown(schema))
+  convert(workflow, exitOf(text), (schema) => Schema.decodeUnknownEffect(schema))
 
 /** Fails unless the text can be stored, and can be decoded again. */
 export const encodeResult = (
@@ -123,7 +124,7 @@ export const encodeResult = (
   maxBytes: number,
   detail: Detail
 ): Effect.Effect<string, unknown> =>
-  convert(workflow, exit, (schema) => Schema.encodeUnknown(schema)).pipe(
+  convert(workflow, exit, (schema) => Schema.encodeUnknownEffect(schema)).pipe(
     Effect.flatMap((encoded) =>
       Effect.try({ try: () => textOfExit(encoded, maxBytes, detail), catch: (error) => error })
     ),
@@ -131,7 +132,7 @@ export const encodeResult = (
   )
 
 export const decodePayload = ({ payloadSchema }: AnyWorkflow, text: string): Effect.Effect<unknown, unknown> =>
-  Schema.decodeUnknown(jsonOf(payloadSchema))(JSON.parse(text))
+  Schema.decodeUnknownEffect(jsonOf(payloadSchema))(JSON.parse(text))
 
 /** Fails unless the text can be stored, and can be decoded again. */
 export const encodePayload = (
@@ -139,7 +140,7 @@ export const encodePayload = (
   payload: object,
   maxBytes: number
 ): Effect.Effect<string, unknown> =>
-  Schema.encodeUnknown(jsonOf(workflow.payloadSchema))(payload).pipe(
+  Schema.encodeUnknownEffect(jsonOf(workflow.payloadSchema))(payload).pipe(
     Effect.flatMap((encoded) => Effect.try({ try: () => jsonWithin(encoded, maxBytes), catch: (error) => error })),
     Effect.tap((text) => decodePayload(workflow, text))
   )

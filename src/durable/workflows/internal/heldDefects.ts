@@ -1,10 +1,10 @@
 /** A defect holds its execution, which is tried again until a correction is deployed. Effect's own default is to fail it. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Standstill from "../../../edition/time/Standstill.js"
-import { type AnyWorkflow, CaptureDefects } from "../../../edition/Workflows.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { type Target, targetOf } from "../../actors/internal/calls/calls.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
+import { type AnyWorkflow, CaptureDefects } from "./effectWorkflows.js"
 import type { Engine } from "./Engine.js"
 import { causeIn, keepsFailing } from "./execution/data.js"
 import { Execution } from "./execution/declaration.js"

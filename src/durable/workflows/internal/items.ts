@@ -1,9 +1,9 @@
 /** What becomes of the defect of a queue's worker. Effect would make its name and message the result of the item. */
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { withFiber } from "../../../actor/internal/fiber.js"
-import { CompletedExit } from "../../../edition/Workflows.js"
+import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
+import { CompletedExit } from "./effectWorkflows.js"
 import { queuePrefix } from "./execution/data.js"
 import { type AnyExit, causeOf } from "./exits.js"
 
@@ -14,11 +14,11 @@ export const heldItems = new WeakMap<object, string | undefined>()
 export const resultOfItem = (deferred: string, encoded: AnyExit): Effect.Effect<AnyExit> =>
   Effect.flatMap(CompletedExit, (original) =>
     withFiber((fiber): Effect.Effect<AnyExit> => {
-      const defects = original?._tag === "Failure" ? [...Cause.defects(original.cause)] : []
+      const defects = original?._tag === "Failure" ? [...defectsOf(original.cause)] : []
       if (!deferred.startsWith(queuePrefix) || encoded._tag === "Success" || defects.length === 0) {
         return Effect.succeed(encoded)
       }
       return heldItems.get(fiber) === deferred
         ? Effect.die(defects[0])
-        : Effect.succeed(Exit.failCause(causeOf([...Cause.failures(encoded.cause)], defects)))
+        : Effect.succeed(Exit.failCause(causeOf([...errorsOf(encoded.cause)], defects)))
     }))

@@ -4,9 +4,10 @@
  */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import type { AnyRequest, Success, Tagged } from "../../../actor/Actor.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Spans from "../../../edition/Spans.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Spans from "../../../fibers/Spans.js"
 import { Item } from "../../actors/internal/activation/Item.js"
 import type { Actor } from "../../actors/internal/activation/types.js"
 import { textOf } from "../../actors/internal/errors.js"
@@ -91,8 +92,8 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience): JobLin
   const localState = () => isLocal() && !epoch.pauses.has(key) ? stateHere(client.target) : undefined
   const call = <Q extends Tagged & AnyRequest>(request: Q) => client.ask(request, patience)
   const offer = <Q extends Tagged & AnyRequest, A>(request: Q, otherwise: () => Effect.Effect<A>) =>
-    Effect.async<Success<Q> | A>((resume) => {
-      const span = env.settings.tracing ? Spans.realSpan(Fibers.spanOf(Fibers.current()!)) : undefined // a fiber runs this
+    Microtask.callback<Success<Q> | A>((resume) => {
+      const span = env.settings.tracing ? Spans.realSpan(Fiber.getCurrent()!.cache.span) : undefined // a fiber runs this
       const message = new LazyMessage(type, request)
       const onEnd = (bytes?: Uint8Array): void => {
         if (!epoch.onClose.delete(onEnd)) return
@@ -100,7 +101,7 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience): JobLin
         if (request._tag === "End") node.hosting.retire(epoch, key)
         const outcome = bytes && records.outcome.decode(bytes)
         // an epoch that is lost interrupts its jobs before they can call
-        if (outcome?._tag !== "Success") return resume(Effect.zipRight(Effect.yieldNow(), otherwise()))
+        if (outcome?._tag !== "Success") return resume(Effect.andThen(Microtask.yieldNow, otherwise()))
         resume(Effect.succeed(type.read("success", outcome.value, undefined) as Success<Q>)) // its Schema has decoded it
       }
       const item = new RequestItem(epoch, message, request, span && Spans.toTrace(span), onEnd)

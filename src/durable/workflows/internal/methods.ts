@@ -1,13 +1,18 @@
 /** The methods of Effect's `WorkflowEngine`. Inside of a body they are operations of its run, and elsewhere calls of an actor. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { AnyRequest, Success, Tagged } from "../../../actor/Actor.js"
 import { withFiber } from "../../../actor/internal/fiber.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Requests from "../../../edition/Requests.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Requests from "../../../fibers/Requests.js"
+import { joinOr, mayOnlyRead, refusedWrite } from "../../actors/internal/calls/openTransactions.js"
+import type { Environment } from "../../actors/internal/partition/Environment.js"
+import { RunningWork } from "../../actors/internal/runtime/Shutdown.js"
+import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
+import { Client } from "./client.js"
+import { details } from "./defects.js"
 import {
   type AnyWorkflow,
   Complete,
@@ -20,13 +25,7 @@ import {
   type Result,
   suspended,
   WorkflowInstance
-} from "../../../edition/Workflows.js"
-import { joinOr, mayOnlyRead, refusedWrite } from "../../actors/internal/calls/openTransactions.js"
-import type { Environment } from "../../actors/internal/partition/Environment.js"
-import { RunningWork } from "../../actors/internal/runtime/Shutdown.js"
-import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
-import { Client } from "./client.js"
-import { details } from "./defects.js"
+} from "./effectWorkflows.js"
 import type { Engine } from "./Engine.js"
 import { actorIdOf, hasEnded, keys, queuePrefix } from "./execution/data.js"
 import { Execution, Interrupt, Look, Resume, type Start, type Summary } from "./execution/declaration.js"
@@ -47,7 +46,7 @@ import { subjectOf } from "./transitions.js"
 
 const inScene = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
   withFiber((fiber) => {
-    const instance = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), WorkflowInstance))
+    const instance = Option.getOrUndefined(Context.getOption(fiber.context, WorkflowInstance))
     return f(sceneOf(fiber), instance!) // a scene has one
   })
 
@@ -77,7 +76,7 @@ const inStep = <A>(call: Effect.Effect<A>): Effect.Effect<A> =>
   Effect.flatMap(Effect.serviceOption(CurrentOrigin), (found) => {
     const origin = Option.getOrUndefined(found)
     if (origin?.isOfStep !== true || origin.isEnded || origin.isInTransaction) return call
-    return Effect.zipRight(
+    return Effect.andThen(
       origin.beforeRead("calls a workflow"),
       Effect.provideService(call, CurrentOrigin, keyless(origin))
     )
@@ -263,7 +262,7 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
     scheduleClock: ({ deferred, duration }) =>
       inBody("a durable clock", (scene, instance) => {
         checked("the name of the clock", deferred.name)
-        return operations.clock(scene, instance, deferred.name, Duration.toMillis(duration))
+        return operations.clock(scene, instance, deferred.name, clampedMillis(duration))
       })
   })
   return self

@@ -1,7 +1,6 @@
 /** The metrics of the workflows of one node. Each has the tags `node` and `workflow`. */
 import * as Metric from "effect/Metric"
-import * as MetricBoundaries from "effect/MetricBoundaries"
-import * as Metrics from "../../../edition/Metrics.js"
+import * as Metrics from "../../../fibers/Metrics.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
 
@@ -10,11 +9,10 @@ const counter = (name: string, description: string) =>
 
 /** The buckets begin at 10 ms. The tenth is at 44 minutes, and the fifteenth at 31 days. */
 const histogram = (name: string, count: number, description: string) =>
-  Metric.histogram(
-    `synod_workflow_${name}_seconds`,
-    MetricBoundaries.exponential({ start: 0.01, factor: 4, count }),
-    description
-  )
+  Metric.histogram(`synod_workflow_${name}_seconds`, {
+    boundaries: Metric.exponentialBoundaries({ start: 0.01, factor: 4, count }),
+    description: description
+  })
 
 const starts = counter("starts", "Executions that started.")
 const executions = counter("executions", "Executions that ended or were suspended, by outcome.")

@@ -1,8 +1,8 @@
 /** Callers that wait for an execution at its own node. Its steps notify them, so they need no poll. */
 import * as Effect from "effect/Effect"
-import * as Callers from "../../../edition/Callers.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import { interrupt } from "../../../fibers/resumption.js"
+import * as Durations from "../../../time/Durations.js"
 import type { Target } from "../../actors/internal/calls/calls.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import type { Epoch } from "../../actors/internal/partition/Epoch.js"
@@ -60,7 +60,7 @@ export const tellNeighbours = <A>({ tasks }: Environment, actorId: string, outco
 
 /** Returns the outcome of an execution, if a run at this node ends it soon, and as its next event. Otherwise the caller must poll. */
 export const awaitEndHere = (target: Target, lastEvent: number): Effect.Effect<Outcome | undefined> =>
-  Callers.callback((resume) => {
+  Microtask.callback((resume) => {
     const { id, node: { env: { tasks }, hosting }, partition } = target
     const epoch = hosting.partitions.get(partition)?.epoch
     if (epoch?.status !== "serving" || stateHere(target)?.event !== lastEvent) return resume(Effect.succeed(undefined))
@@ -72,7 +72,7 @@ export const awaitEndHere = (target: Target, lastEvent: number): Effect.Effect<O
     const timer = tasks.run(Durations.sleep(maxWaitMillis), (exit) => exit._tag === "Success" && answer())
     const stop = (): void => {
       remove()
-      if (timer !== undefined) Fibers.interrupt(timer)
+      if (timer !== undefined) interrupt(timer)
     }
     return Effect.sync(stop)
   })
@@ -86,7 +86,7 @@ export const listenHere = ({ id, node, node: { env: { tasks } }, partition }: Ta
     ? node.hosting.partitions.get(partition)?.epoch
     : undefined
   if (epoch?.isOpen !== true) return undefined
-  const latch = Effect.unsafeMakeLatch()
-  const open = (): void => latch.unsafeOpen()
+  const latch = new Microtask.Latch()
+  const open = (): void => latch.openUnsafe()
   return { change: latch.await, stop: listen(epoch, id, () => epoch.isOpen ? tasks.soon(open) : open()) }
 }

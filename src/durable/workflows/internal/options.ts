@@ -1,7 +1,7 @@
 /** Warns of the options of the engine that cannot take effect at a host. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Durations from "../../../time/Durations.js"
 import { mostOfOneGroup } from "../../actors/internal/jobs/Pool.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { CurrentEngine, graceMillis } from "./Engine.js"

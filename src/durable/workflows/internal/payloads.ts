@@ -4,8 +4,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { jsonOf } from "../../../edition/Workflows.js"
 import { hashed } from "../../actors/internal/rows/rowKeys.js"
+import { jsonOf } from "./effectWorkflows.js"
 
 /** Leads to a field. `null` stands for each element of an array. */
 type Path = ReadonlyArray<string | null>
@@ -59,11 +59,11 @@ export const isSamePayload = Effect.fnUntraced(function*(schema: unknown, json: 
  */
 const roundTrip = (schema: unknown, given: unknown) =>
   Effect.gen(function*() {
-    const value = yield* Schema.decodeUnknown(jsonOf(schema))(given)
-    const json: unknown = JSON.parse(JSON.stringify(yield* Schema.encodeUnknown(jsonOf(schema))(value)))
+    const value = yield* Schema.decodeUnknownEffect(jsonOf(schema))(given)
+    const json: unknown = JSON.parse(JSON.stringify(yield* Schema.encodeUnknownEffect(jsonOf(schema))(value)))
     const withoutNulls = JSON.stringify(json, (_, one: unknown) => one ?? undefined)
     return { json, meaning: sortedText([JSON.parse(withoutNulls), value]) }
-  }).pipe(Effect.catchAllCause(() => Effect.succeed(undefined)))
+  }).pipe(Effect.catchCause(() => Effect.succeed(undefined)))
 
 /** Returns the paths of all fields by their names, the outermost first. */
 const pathsOf = (json: unknown): ReadonlyMap<string, Path> => {

@@ -1,15 +1,8 @@
 /** The messages by which a caller starts an execution and sends it a signal. What cannot be stored is a defect of that caller. */
 import * as Effect from "effect/Effect"
-import {
-  type AnyDeferred,
-  type AnyWorkflow,
-  checkExit,
-  edition,
-  type Methods,
-  nameOf
-} from "../../../edition/Workflows.js"
 import { briefOf } from "../../actors/internal/errors.js"
 import { type Detail, details } from "./defects.js"
+import { type AnyDeferred, type AnyWorkflow, checkExit, edition, type Methods, nameOf } from "./effectWorkflows.js"
 import { versionOf } from "./Engine.js"
 import { actorIdOf } from "./execution/data.js"
 import { Signal, Start } from "./execution/declaration.js"
@@ -27,7 +20,7 @@ export const idOf = (workflow: string, executionId: string): string =>
 export const startOf = (workflow: AnyWorkflow, executionId: string, payload: object, maxBytes: number) => {
   const actorId = idOf(nameOf(workflow), executionId)
   const version = versionOf(workflow)
-  const text = Effect.catchAll(
+  const text = Effect.catch(
     encodePayload(workflow, payload, maxBytes),
     (error) => Effect.die(new Error(`the payload of ${nameOf(workflow)} cannot be stored as JSON: ${briefOf(error)}`))
   )

@@ -1,7 +1,7 @@
 /** Repeats a call while the cluster cannot answer it. */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../edition/time/Durations.js"
 import { OutcomeUnknown } from "../../../services/consensus/ReplicatedStateMachine.js"
+import * as Durations from "../../../time/Durations.js"
 import { briefOf, Refused } from "../../actors/internal/errors.js"
 
 export const firstMillis = 50
@@ -27,12 +27,12 @@ export const persistently = <A, E>(
   const after = (error: E, millis: number): Effect.Effect<A, E> => {
     if (!isTransient(error) || isOver?.() === true) return Effect.fail(error)
     report?.(`a call is being repeated: ${briefOf(error)}`)
-    return Effect.zipRight(
+    return Effect.andThen(
       Durations.sleep(millis),
-      Effect.catchAll(call, (next) => after(next, Math.min(2 * millis, maxMillis)))
+      Effect.catch(call, (next) => after(next, Math.min(2 * millis, maxMillis)))
     )
   }
-  return Effect.catchAll(
+  return Effect.catch(
     call,
     (error) => Effect.ensuring(after(error, firstMillis), Effect.sync(() => report?.(undefined)))
   )

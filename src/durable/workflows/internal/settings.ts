@@ -1,5 +1,6 @@
 /** The options of the engine, and their defaults. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
+import { clampedMillis } from "../../../fibers/clamping.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { assertKnown } from "../../actors/internal/stores/options.js"
 
@@ -14,21 +15,21 @@ export interface Options {
    * A finished execution is deleted after this time, and its idempotency key can then execute again. By default its history and
    * its result are deleted after 7 days, and the key never executes again until you purge it.
    */
-  readonly retention?: Duration.DurationInput | undefined
+  readonly retention?: Duration.Input | undefined
   /**
    * Signals for an execution that has not started are deleted after this time. By default they stay, and show as a dead letter
    * after 1 day.
    */
-  readonly earlySignalLifetime?: Duration.DurationInput | undefined
+  readonly earlySignalLifetime?: Duration.Input | undefined
   /**
    * An execution that only waits leaves the memory after this time. It stays a tenth longer for each entry of its history, and at
    * most 10 minutes longer, because its next replay costs more. Defaults to 1 second.
    */
-  readonly suspendAfter?: Duration.DurationInput | undefined
+  readonly suspendAfter?: Duration.Input | undefined
   /** A replay is blocked if a concurrent branch does not reach its recorded work in this time. Defaults to 10 seconds. */
-  readonly replayTimeout?: Duration.DurationInput | undefined
+  readonly replayTimeout?: Duration.Input | undefined
   /** A start, a signal or a poll from outside of a workflow is repeated for this time, and then dies. Defaults to 1 minute. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /** Maximum number of executions that run activities at one node at once. Defaults to 512. */
   readonly maxRunning?: number | undefined
   /**
@@ -91,7 +92,7 @@ export const settingsOf = (options: Options): Settings => {
   assertKnown("workflows", options, Object.keys(settings))
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || name === "concurrency") continue
-    const number: unknown = name in durations ? Duration.toMillis(value) : value
+    const number: unknown = name in durations ? clampedMillis(value) : value
     if (typeof number !== "number" || !(number >= 1)) {
       throw new RangeError(`workflows: ${name} must be at least 1, got ${String(number)}`)
     }

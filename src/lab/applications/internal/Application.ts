@@ -1,11 +1,12 @@
 /** The options of a check, validated and with their defaults. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Code, Type } from "../../../actor/declare/internal/types.js"
 import { attachmentOf, type Presentation } from "../../../durable/actors/internal/attachments.js"
 import { type ActorType, typeOf } from "../../../durable/actors/internal/schemas/ActorType.js"
 import { assertKnown } from "../../../durable/actors/internal/stores/options.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
 import { type Doubt, doubts, type Options, type Problem, problems, type View } from "./types.js"
 
 const kinds = ["always", "atEnd", "eventually", "sometimes"] as const
@@ -80,9 +81,9 @@ const entriesOf = <A>(name: string, record: Readonly<Record<string, A>> = {}) =>
 }
 
 /** Returns NaN for what is no duration. */
-const millisOf = (duration: Duration.DurationInput): number => {
+const millisOf = (duration: Duration.Input): number => {
   try {
-    return Duration.toMillis(duration)
+    return clampedMillis(duration)
   } catch {
     return NaN
   }

@@ -24,7 +24,7 @@ export interface OutsideService {
   readonly notify: (type: Type<never>, id: string, message: Tagged, caller: string | undefined) => Effect.Effect<void>
 }
 
-export class Outside extends Context.Tag("synod/ActorCheck/Outside")<Outside, OutsideService>() {}
+export class Outside extends Context.Service<Outside, OutsideService>()("synod/ActorCheck/Outside") {}
 
 /** A stub has the type of the real service, so it cannot require `Outside`. */
 export const withOutside = <A>(use: (outside: OutsideService) => Effect.Effect<A>): Effect.Effect<A> =>

@@ -1,7 +1,8 @@
 /** Runs a check for `ActorCheck.run`, `it.check` and `synod check`. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Fibers from "../../../edition/Fibers.js"
+import * as Fiber from "effect/Fiber"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { pageOf } from "../../story/page.js"
 import { type Application, applicationOf } from "./Application.js"
 import { explore } from "./explore.js"
@@ -28,7 +29,7 @@ const nextTurn = setImmediate
 
 /** Only a callback of the event loop can run the reactions of promises. */
 const decideInNextTurn = (application: Application, prepared: Prepared) =>
-  Effect.async<Checked>((resume) => {
+  Microtask.callback<Checked>((resume) => {
     nextTurn(() => {
       let result: Effect.Effect<Checked>
       try {
@@ -42,7 +43,7 @@ const decideInNextTurn = (application: Application, prepared: Prepared) =>
 
 /** True within `Effect.runSync`, which cannot wait for a turn. The two editions mark its Scheduler differently. */
 const isSynchronous = (): boolean => {
-  const fiber = Object(Fibers.current())
+  const fiber = Object(Fiber.getCurrent())
   const scheduler = Object(fiber.currentScheduler ?? fiber.cache?.scheduler)
   return scheduler.deferred === false || scheduler.executionMode === "sync"
 }

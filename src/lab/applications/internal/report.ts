@@ -1,6 +1,6 @@
 /** Turns a search into verdicts, and says on what they depend. */
 import * as Duration from "effect/Duration"
-import { tagOf } from "../../../edition/Schemas.js"
+import { tagOf } from "../../../network/codec/tree/Schemas.js"
 import { linesOf } from "../../story/text.js"
 import type { Application, Claim } from "./Application.js"
 import type { Exploration } from "./explore.js"

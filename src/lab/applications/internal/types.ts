@@ -108,7 +108,7 @@ export interface Options<R = never, P = never> {
    */
   readonly allow?: ReadonlyArray<Problem | Doubt> | undefined
   /** Durations and dates to try besides those that the check finds, or `stored` to keep the clock still. A calendar needs dates. */
-  readonly clock?: "stored" | ReadonlyArray<Duration.DurationInput | Date> | undefined
+  readonly clock?: "stored" | ReadonlyArray<Duration.Input | Date> | undefined
   /** Required if the code draws fractions: `ids` if they only become identifiers, or the values to try. */
   readonly random?: "ids" | ReadonlyArray<number> | undefined
   /** Two to four interchangeable names of equal length, which the check verifies. With more than two clients, it tries their names. */
@@ -126,7 +126,7 @@ export interface Options<R = never, P = never> {
   /** A search that reaches this number of states gives way to random walks. Defaults to 5,000,000. */
   readonly maxStates?: number | undefined
   /** A search that takes longer gives way to random walks, which get a tenth more. Defaults to 2 minutes. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
 }
 
 /** TypeScript may compare the actors with the default of `R` before it reads an inline layer. These options need no default. */

@@ -1,8 +1,8 @@
 /** Runs in the process of a node: builds the layer of a variant, and does what the generator orders. */
 import * as Cause from "effect/Cause"
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 import { mkdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -11,7 +11,8 @@ import { inspect } from "node:util"
 import { HarnessedNode } from "../../../cluster/internal/harnessed.js"
 import type { Services } from "../../../cluster/internal/Services.js"
 import * as NodeId from "../../../core/NodeId.js"
-import * as Fibers from "../../../edition/Fibers.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import { interrupt } from "../../../fibers/resumption.js"
 import * as Codec from "../../../network/Codec.js"
 import * as FaultInjection from "../../../network/FaultInjection.js"
 import * as Network from "../../../network/Network.js"
@@ -42,7 +43,7 @@ export const serve = (variants: ReadonlyArray<Variant>, placement: Placement): v
   const harness = harnessOf(variant, placement, parts)
   const layer = Layer.provide(variant.layerOf(placement.node), foundationOf(variant, placement, harness))
   const main = Effect.gen(function*() {
-    const obey = obeying(variant, parts, yield* Effect.runtime<unknown>())
+    const obey = obeying(variant, parts, yield* Effect.context<unknown>())
     process.on("message", (orders: ReadonlyArray<Order>) => {
       const receivedAt = performance.now()
       for (const order of orders) obey(order, receivedAt)
@@ -55,7 +56,7 @@ export const serve = (variants: ReadonlyArray<Variant>, placement: Placement): v
   Effect.runFork(
     Effect.scoped(Effect.provide(main, layer)).pipe(
       Effect.provideService(HarnessedNode, harness),
-      Effect.catchAllCause((cause) => Effect.sync(() => answer({ _tag: "Crashed", text: Cause.pretty(cause) })))
+      Effect.catchCause((cause) => Effect.sync(() => answer({ _tag: "Crashed", text: Cause.pretty(cause) })))
     )
   )
 }
@@ -102,7 +103,7 @@ const foundationOf = (
   const peers = Object.fromEntries(Object.entries(ports).map(([name, port]) => [name, { host: "127.0.0.1", port }]))
   const tcp = Network.layerTcp({ cluster: "synod", secret, node, listen: peers[node]!, peers })
   return Layer.merge(
-    Layer.provide(Layer.scoped(Network.Network, Effect.flatMap(Network.Network, harness.wrap)), tcp),
+    Layer.provide(Layer.effect(Network.Network, Effect.flatMap(Network.Network, harness.wrap)), tcp),
     Storage.layerFile({ directory: dataOf(placement) })
   )
 }
@@ -138,10 +139,10 @@ const joinTurn = () => {
   return turn ??= { since: performance.now() }
 }
 
-const nextTurn = Effect.async<void>((resume) => void setImmediate(() => resume(Effect.void)))
+const nextTurn = Microtask.callback<void>((resume) => void setImmediate(() => resume(Effect.void)))
 
-const obeying = (variant: Variant, parts: Parts, runtime: Runtime.Runtime<unknown>) => {
-  const fork = Runtime.runFork(runtime)
+const obeying = (variant: Variant, parts: Parts, runtime: Context.Context<unknown>) => {
+  const fork = Effect.runForkWith(runtime)
   const running = new Map<number, () => void>()
   const run = (
     id: number,
@@ -149,7 +150,7 @@ const obeying = (variant: Variant, parts: Parts, runtime: Runtime.Runtime<unknow
     onResult = (result: unknown) => answer(done(id, result))
   ) => {
     const fiber = fork(Effect.suspend(work))
-    running.set(id, () => Fibers.interrupt(fiber))
+    running.set(id, () => interrupt(fiber))
     fiber.addObserver((exit) => {
       running.delete(id)
       if (exit._tag === "Success") onResult(exit.value)

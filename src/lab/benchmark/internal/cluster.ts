@@ -1,8 +1,7 @@
 /** The place `cluster`: this process calls a running cluster, with the usual settings such as `SYNOD_PEERS`. */
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
-import * as Runtime from "effect/Runtime"
-import * as Fibers from "../../../edition/Fibers.js"
+import { buildFresh } from "../../../fibers/Instances.js"
+import { interrupt } from "../../../fibers/resumption.js"
 import type { Variant } from "./definition.js"
 import { failed, type Open } from "./Target.js"
 
@@ -26,10 +25,10 @@ export const obstacleOf = (variants: ReadonlyArray<Variant>): string | undefined
 export const open: Open = (variant) =>
   Effect.gen(function*() {
     const services = yield* Effect.mapError(
-      Layer.build(variant.caller!), // `obstacleOf` has checked it
+      buildFresh(variant.caller!), // `obstacleOf` has checked it
       (cause) => new Error(`the caller could not start: ${String(cause)}`, { cause })
     )
-    const fork = Runtime.runFork(yield* Effect.provide(Effect.runtime<unknown>(), services))
+    const fork = Effect.runForkWith(yield* Effect.provide(Effect.context<unknown>(), services))
     return {
       begin: (n, onEnd) => {
         const fiber = fork(Effect.suspend(() => variant.operation(n)))
@@ -39,7 +38,7 @@ export const open: Open = (variant) =>
             onEnd(exit._tag === "Success" ? { _tag: "Done", result: exit.value } : failed(exit.cause))
           )
         )
-        return () => Fibers.interrupt(fiber)
+        return () => interrupt(fiber)
       },
       inject: () => Effect.fail(new Error("a benchmark causes no faults in a running cluster")),
       usage: Effect.succeed({})

@@ -15,14 +15,14 @@ export type Load = { readonly inFlight: number } | { readonly rate: number }
  * its name, or as `leader`.
  */
 export type Fault =
-  & { readonly at: Duration.DurationInput; readonly for?: Duration.DurationInput | undefined }
+  & { readonly at: Duration.Input; readonly for?: Duration.Input | undefined }
   & (
     | { readonly kill: string }
     | { readonly pause: string }
     /** Cuts the links between this node and all others. */
     | { readonly cut: string }
     /** Delays every message between nodes. */
-    | { readonly delay: Duration.DurationInput }
+    | { readonly delay: Duration.Input }
   )
 
 /** The options of all benchmarks. `A` is the result of an operation. */
@@ -35,9 +35,9 @@ export interface Common<A> {
   /** Several loads are measured one after the other. Defaults to 16 in flight. */
   readonly load?: Load | ReadonlyArray<Load> | undefined
   /** The length of a round, without its warm-up. */
-  readonly duration?: Duration.DurationInput | undefined
+  readonly duration?: Duration.Input | undefined
   /** An operation that takes longer is interrupted, and counted as timed out. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   readonly faults?: ReadonlyArray<Fault> | undefined
 }
 

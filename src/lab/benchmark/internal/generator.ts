@@ -3,6 +3,7 @@
  * callbacks, so that it costs little beside the system that it measures.
  */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Load, Variant } from "./definition.js"
 import { WrongResult } from "./errors.js"
 import type { Timeline, Totals } from "./figures.js"
@@ -81,7 +82,7 @@ export interface Round {
 
 /** Applies a load, and then waits for the open operations. Returns why the generator may have been the limit. */
 export const generate = (system: System, round: Round): Effect.Effect<string | undefined, WrongResult> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     const generator = new Generator(system, round, resume)
     generator.start()
     return Effect.sync(() => generator.stop())

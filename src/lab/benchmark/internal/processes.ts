@@ -1,12 +1,13 @@
 /** The place `processes`: one process for each node, on loopback TCP and in a temporary folder on a disk. */
 import * as Deferred from "effect/Deferred"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { generateKeyPairSync } from "node:crypto"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { generateSecret } from "../../../cluster/input/userFiles.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Fault, Variant } from "./definition.js"
 import { folderOnDisk } from "./disk.js"
 import { NodeProcess } from "./NodeProcess.js"
@@ -46,7 +47,7 @@ export const open: Open = (variant, { file }) =>
     const nodes = new Nodes(variant, common, reaper, (error) => Effect.runSync(Deferred.fail(crash, error)))
     yield* Effect.addFinalizer(() => Effect.sync(() => nodes.close()))
     for (const node of variant.nodes) nodes.start(node)
-    yield* Effect.raceFirst(nodes.untilUp, Deferred.await(crash))
+    yield* Effect.raceFirst(nodes.untilUp, Microtask.awaitDeferred(crash))
 
     // a node that repeats chooses the numbers of operations, which neither its peers nor its successor would know
     const isAlone = variant.nodes.length === 1 && variant.faults.length === 0 && variant.event === undefined
@@ -56,7 +57,7 @@ export const open: Open = (variant, { file }) =>
         : inTurns(variant, () => nodes.up, (node, part, n, onEnd) => nodes.get(node).call(part, n, onEnd)),
       inject: (fault) => nodes.inject(fault),
       usage: nodes.usage,
-      crashed: Deferred.await(crash)
+      crashed: Microtask.awaitDeferred(crash)
     }
   })
 
@@ -122,7 +123,7 @@ class Nodes {
     for (const one of this.all) one.state = "down"
   }
 
-  readonly untilUp: Effect.Effect<void, Error> = Effect.gen(this, function*() {
+  readonly untilUp: Effect.Effect<void, Error> = Effect.gen({ self: this }, function*() {
     for (let poll = 0; poll < startSeconds * 50; poll++) {
       if (this.up.length === this.variant.nodes.length) return
       yield* Effect.sleep(20)
@@ -133,7 +134,7 @@ class Nodes {
   })
 
   /** A node that is not up, or does not answer, counts with its last known usage. */
-  readonly usage: Target["usage"] = Effect.gen(this, function*() {
+  readonly usage: Target["usage"] = Effect.gen({ self: this }, function*() {
     const up = this.all.filter((one) => one.state === "up")
     yield* Effect.forEach(up, (one) => ask(one, "usage"), { concurrency: "unbounded", discard: true })
     return {
@@ -143,9 +144,9 @@ class Nodes {
   })
 
   inject(fault: Fault): ReturnType<Target["inject"]> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if ("delay" in fault) {
-        const delayMillis = Duration.toMillis(fault.delay)
+        const delayMillis = clampedMillis(fault.delay)
         return { text: `delay ${delayMillis} ms`, end: this.addLinkFault({ delayMillis }) }
       }
       const given = "kill" in fault ? fault.kill : "pause" in fault ? fault.pause : fault.cut
@@ -163,7 +164,7 @@ class Nodes {
   private kill(node: string): Effect.Effect<void> {
     const victim = this.get(node)
     victim.kill()
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* Effect.promise(() => ended(victim.child))
       if (this.get(node) === victim) this.start(node)
       // without a majority, the node becomes ready only when a further fault has ended
@@ -204,7 +205,7 @@ class Nodes {
   }
 
   /** A node that was cut off may still think that it leads, so the highest term counts. */
-  private readonly leader: Effect.Effect<string, Error> = Effect.gen(this, function*() {
+  private readonly leader: Effect.Effect<string, Error> = Effect.gen({ self: this }, function*() {
     for (let poll = 0; poll < leaderPolls; poll++) {
       const up = this.up
       const terms = yield* Effect.forEach(up, (node) => termOf(this.get(node)), { concurrency: "unbounded" })
@@ -222,7 +223,7 @@ const termOf = (node: NodeProcess): Effect.Effect<number> => Effect.map(ask(node
 /** Returns the answer of a node, or `undefined` if it gives none within a second. */
 const ask = (node: NodeProcess, question: "term" | "usage"): Effect.Effect<unknown> =>
   Effect.raceFirst(
-    Effect.async<unknown>((resume) =>
+    Microtask.callback<unknown>((resume) =>
       Effect.sync(
         node.call(
           question,

@@ -8,15 +8,17 @@ import * as Layer from "effect/Layer"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
 import * as NodeId from "../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../core/Protocol.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import * as ProtocolNode from "../../../node/ProtocolNode.js"
 import type { OfBroadcast, OfProtocol, Variant } from "./definition.js"
 import { maxInFlight } from "./generator.js"
 import { plainData } from "./plainData.js"
 
-class Hosted extends Context.Tag("synod/internal/BenchmarkedProtocol")<
-  Hosted,
-  { readonly node: ProtocolNode.ProtocolNode<Vocabulary>; readonly events: Events }
->() {}
+class Hosted
+  extends Context.Service<Hosted, { readonly node: ProtocolNode.ProtocolNode<Vocabulary>; readonly events: Events }>()(
+    "synod/internal/BenchmarkedProtocol"
+  )
+{}
 
 export const ofProtocol = (
   definition: OfProtocol<Vocabulary> | OfBroadcast<Vocabulary>,
@@ -41,7 +43,7 @@ export const ofProtocol = (
   return {
     // a variant has forgotten which services its layer provides
     layerOf: (name) =>
-      Layer.provide(Layer.scoped(Hosted, start(name)), ActorSystem.layerLocal()) as ReturnType<Variant["layerOf"]>,
+      Layer.provide(Layer.effect(Hosted, start(name)), ActorSystem.layerLocal()) as ReturnType<Variant["layerOf"]>,
     operation: (n) =>
       Effect.flatMap(
         Effect.flatMap(Hosted, ({ node }) => node.request(request(n))),
@@ -81,7 +83,7 @@ class Events {
   }
 
   take(n: number): Effect.Effect<unknown> {
-    return Effect.async((resume) => {
+    return Microtask.callback((resume) => {
       const event = this.early.get(n)
       if (this.early.delete(n)) return resume(Effect.succeed(event))
       this.waiting.set(n, resume)

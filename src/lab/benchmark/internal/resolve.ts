@@ -1,9 +1,11 @@
 /** Checks a definition and the options of a run. Each refusal is a `RangeError` that names the field and the remedy. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { inspect } from "node:util"
 import type { Vocabulary } from "../../../core/Protocol.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as OldDuration from "../../../old/Duration.js"
 import type { Fault, Load, OfBroadcast, OfLayer, Variant, WithVariants } from "./definition.js"
 import { maxInFlight } from "./generator.js"
 import { ofProtocol } from "./protocolNode.js"
@@ -127,16 +129,16 @@ const checkFault = (fault: Fault, nodes: ReadonlyArray<string>, kind: Variant["k
 export const checkFaultsFit = (faults: ReadonlyArray<Fault>, durationMillis: number): void => {
   for (const { at } of faults) {
     const wanted = `before the end of a round at ${durationMillis} ms, or \`duration\` must be longer`
-    expect(Duration.toMillis(at) < durationMillis, "`at` of a fault", wanted, at)
+    expect(clampedMillis(at) < durationMillis, "`at` of a fault", wanted, at)
   }
 }
 
 const maxMillis = 7 * 24 * 3_600_000
 
-export const millisOf = (field: string, input: Duration.DurationInput, least: number): number => {
-  const decoded = Duration.decodeUnknown(input)
+export const millisOf = (field: string, input: Duration.Input, least: number): number => {
+  const decoded = OldDuration.decodeUnknown(input)
   const isNegative = typeof input === "number" && !(input >= 0)
-  const millis = decoded._tag === "None" || isNegative ? Number.NaN : Duration.toMillis(decoded.value)
+  const millis = decoded._tag === "None" || isNegative ? Number.NaN : clampedMillis(decoded.value)
   const wanted = `a duration from ${least} ms to a week, such as "2 seconds"`
   expect(millis >= least && millis <= maxMillis, field, wanted, input)
   return millis

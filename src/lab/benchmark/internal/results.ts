@@ -4,11 +4,11 @@
  */
 import * as Chunk from "effect/Chunk"
 import * as Data from "effect/Data"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import { inspect } from "node:util"
 
 type Items = Array<unknown>
@@ -20,8 +20,8 @@ const makers = {
   map: (items: Items) => new Map(items as Pairs),
   set: (items: Items) => new Set(items),
   option: (items: Items) => Option.fromIterable(items),
-  right: ([value]: Items) => Either.right(value),
-  left: ([value]: Items) => Either.left(value),
+  right: ([value]: Items) => Result.succeed(value),
+  left: ([value]: Items) => Result.fail(value),
   exit: ([value]: Items) => Exit.succeed(value),
   chunk: (items: Items) => Chunk.fromIterable(items),
   hashMap: (items: Items) => HashMap.fromIterable(items as Pairs),
@@ -53,7 +53,7 @@ const partsOf = (value: object): readonly [Kind, Iterable<unknown>] => {
   if (prototype === Map.prototype) return ["map", value as Map<unknown, unknown>]
   if (prototype === Set.prototype) return ["set", value as Set<unknown>]
   if (Option.isOption(value)) return ["option", Option.toArray(value)]
-  if (Either.isEither(value)) return [Either.isRight(value) ? "right" : "left", [Either.merge(value)]]
+  if (Result.isResult(value)) return [Result.isSuccess(value) ? "right" : "left", [Result.merge(value)]]
   if (Exit.isExit(value) && Exit.isSuccess(value)) return ["exit", [value.value]]
   if (Chunk.isChunk(value)) return ["chunk", value]
   if (HashMap.isHashMap(value)) return ["hashMap", value]

@@ -1,6 +1,7 @@
 /** The phases of a started system: the wait until it serves, the warm-up, and a measured round with its faults. */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Load } from "./definition.js"
 import { asRunError, BenchmarkFailed, type RunError } from "./errors.js"
 import { Timeline, Totals } from "./figures.js"
@@ -42,7 +43,7 @@ const untilServing = (system: System): Effect.Effect<void, RunError> =>
   Effect.gen(function*() {
     const deadline = performance.now() + startMillis
     for (;;) {
-      const end = yield* Effect.async<End>((resume) =>
+      const end = yield* Microtask.callback<End>((resume) =>
         Effect.sync(attempt(system, (outcome) => resume(Effect.succeed(outcome))))
       )
       if (end._tag === "Done") return
@@ -73,7 +74,7 @@ export const measure = (system: System, task: Task): Effect.Effect<Measured, Run
         const at = now()
         const { end, text } = yield* Effect.mapError(target.inject(fault), asRunError(variant.name))
         const onEnd = timeline.addFault(at, text)
-        const millis = fault.for === undefined ? Infinity : Duration.toMillis(fault.for)
+        const millis = fault.for === undefined ? Infinity : clampedMillis(fault.for)
         if (at + millis >= task.durationMillis) {
           lasting.push(end)
           return

@@ -1,7 +1,7 @@
 /** Measures each variant under each load. The variants take turns, so a machine that becomes slower affects all alike. */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
+import { clampedMillis } from "../../../fibers/clamping.js"
 import type { Load, Variant } from "./definition.js"
 import { asRunError, type RunError } from "./errors.js"
 import { type Time, Totals } from "./figures.js"
@@ -46,7 +46,7 @@ export const onOneSystem = (open: Open, file: string | undefined): Runner => (va
     const crashed = Effect.mapError(target.crashed ?? Effect.never, asRunError(variant.name))
     return (task, round) => {
       const prepare = round === 0 || variant.faults.length > 0 ? warmUp(system, task) : Effect.void
-      return Effect.raceFirst(Effect.zipRight(prepare, measure(system, task)), crashed)
+      return Effect.raceFirst(Effect.andThen(prepare, measure(system, task)), crashed)
     }
   })
 
@@ -88,7 +88,7 @@ export const runRounds = (
 
 /** Two seconds, or five seconds beyond the last fault. */
 const defaultMillis = ({ faults }: Variant): number =>
-  Math.max(2_000, ...faults.map((fault) => Duration.toMillis(fault.at) + Duration.toMillis(fault.for ?? 0) + 5_000))
+  Math.max(2_000, ...faults.map((fault) => clampedMillis(fault.at) + clampedMillis(fault.for ?? 0) + 5_000))
 
 const caseOf = ({ load, measured, totals, variant }: Entry, baseline: Entry | undefined): Case => {
   const completed = totals.latencies.count

@@ -4,14 +4,14 @@
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { type Controls, SimulatedNode } from "../../../cluster/internal/simulated.js"
-import * as Fibers from "../../../edition/Fibers.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import { interrupt } from "../../../fibers/resumption.js"
 import * as Deterministic from "../../testing/Deterministic.js"
 import * as Globals from "../../testing/internal/Globals.js"
 import { machineOf } from "../../testing/internal/nodes/cluster.js"
@@ -86,22 +86,22 @@ const open = (variant: Variant, delayMillis: number): Effect.Effect<Target, Erro
     }
     const all = [...nodes.values()]
     machineOf(all[0]!).limitMessages(maxMessages)
-    yield* Effect.timeoutFail(Effect.forEach(all, (node) => node.run(Effect.void), { concurrency: "unbounded" }), {
+    yield* Effect.timeoutOrElse(Effect.forEach(all, (node) => node.run(Effect.void), { concurrency: "unbounded" }), {
       duration: "1 minute",
-      onTimeout: () => new Error("the layers of the nodes were not built within a minute of virtual time")
+      orElse: () => Effect.fail(new Error("the layers of the nodes were not built within a minute of virtual time"))
     })
 
-    const fork = Runtime.runFork(yield* Effect.runtime<never>())
+    const fork = Effect.runForkWith(yield* Effect.context<never>())
     const call: Call = (name, part, n, onEnd) => {
       const effect = nodes.get(name)!.run(Effect.suspend(() => variant[part]!(n)))
-      const fiber = fork(Effect.zipRight(
-        Effect.yieldNow(),
+      const fiber = fork(Effect.andThen(
+        Microtask.yieldNow,
         Effect.matchCause(effect, { onFailure: failed, onSuccess: (result) => ({ _tag: "Done", result }) as const })
       ))
       fiber.addObserver((exit) => {
         if (Exit.isSuccess(exit)) onEnd(exit.value)
       })
-      return () => Fibers.interrupt(fiber)
+      return () => interrupt(fiber)
     }
 
     const faults = new Faults(cluster, nodes, controls, delayMillis)
@@ -146,7 +146,7 @@ class Faults {
     const { cluster } = this
     const all = [...this.nodes.values()]
     if ("delay" in fault) {
-      const millis = Duration.toMillis(fault.delay)
+      const millis = clampedMillis(fault.delay)
       const apply = Effect.suspend(() => {
         const total = [...this.present].reduce((sum, one) => sum + (one.millis ?? 0), this.delayMillis)
         return cluster.slow(all, all, total, { oneWay: true })

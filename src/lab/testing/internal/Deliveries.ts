@@ -13,7 +13,7 @@
  * Before it sends, a turn can change what other fibers do, as by taking from a `Queue` or completing a `Deferred`. So the
  * delay of a sender has a late form too, which begins at the operation that sends.
  */
-import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import { CellImpl } from "../../../actor/internal/CellImpl.js"
 import { DispatchLoop } from "../../../actor/internal/DispatchLoop.js"
 import { Ask, Note } from "../../../actor/internal/Envelope.js"
@@ -272,7 +272,7 @@ type Schedule = (this: DispatchLoop, cell: CellImpl) => void
 
 /** Each take of a permit reads `free`, and Effect does not export the class. */
 const observeSemaphores = (): () => void => {
-  const prototype = Object.getPrototypeOf(Effect.unsafeMakeSemaphore(1)) as object
+  const prototype = Object.getPrototypeOf(Semaphore.makeUnsafe(1)) as object
   const real = Object.getOwnPropertyDescriptor(prototype, "free")!
   Object.defineProperty(prototype, "free", {
     get(this: { readonly waiters: ReadonlySet<unknown> }) {

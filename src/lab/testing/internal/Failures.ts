@@ -1,16 +1,12 @@
 /** The failures of a run that no fiber has received. Assertions and defects fail the run, and errors are printed. */
 import * as Cause from "effect/Cause"
-import * as Causes from "../../../edition/Causes.js"
+import * as Causes from "../../../fibers/Causes.js"
 import { chainOf } from "./story.js"
 
-export const defectsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<unknown> =>
-  Array.from(Cause.defects(cause)).flatMap((defect) => {
-    const wrapped = Causes.ofRejection(defect)
-    return wrapped !== undefined && Cause.isDie(wrapped) ? defectsOf(wrapped) : [Cause.originalError(defect)]
-  })
+export const defectsOf = Causes.defectsOf
 
 export const errorsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<unknown> => [
-  ...Array.from(Cause.failures(cause), Cause.originalError),
+  ...Causes.errorsOf(cause),
   ...defectsOf(cause)
 ]
 
@@ -61,7 +57,7 @@ export class Failures {
 
   /** Unless it is an assertion, a failure goes to the table `otherwise`, or to none. */
   add(failure: Failure, otherwise?: "defects" | "others"): void {
-    if (Causes.isEndOfStream(failure.error)) return
+    if (Cause.isDone(failure.error)) return
     const table = isAssertion(failure.error) ? this.assertions : otherwise && this[otherwise]
     if (table === undefined || table.get(failure.error)?.isFinal === true) return
     if (table !== this.defects && table.size >= capacity) return

@@ -45,7 +45,7 @@ export interface World {
   readonly onPromise: (promise: Promise<unknown>, parent: object | undefined) => void
   readonly onReaction: (promise: object | undefined) => void
   /** Called when a fiber fails, or logs a cause with a message. */
-  readonly onCause: (fiber: Fiber.RuntimeFiber<unknown, unknown>, cause: Cause.Cause<unknown>, message: unknown) => void
+  readonly onCause: (fiber: Fiber.Fiber<unknown, unknown>, cause: Cause.Cause<unknown>, message: unknown) => void
   /** Called when a plain actor crashes, possibly twice. */
   readonly onCrash?: (cell: Cell, cause: Cause.Cause<unknown>) => void
   /** Called when `crash` of a node or a service runs. */

@@ -14,7 +14,7 @@ import type { Entry, Transcript } from "./Transcript.js"
 /** A ready task: a fiber, the dispatcher of an actor system, or the next message of one actor. */
 export interface Task {
   readonly run: () => void
-  readonly fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined
+  readonly fiber: Fiber.Fiber<unknown, unknown> | undefined
   readonly process: Process | undefined
   readonly actor?: CellImpl
   /** What an order with ranks has noted: the rank, and the turn at which it first saw the task. */
@@ -31,7 +31,7 @@ export interface Order {
    * Returns that number for a fiber that continues on the stack of other code, as in Effect 4. With 0 it becomes a ready
    * task instead. Defaults to `quota`.
    */
-  readonly nestedQuota?: (fiber: Fiber.RuntimeFiber<unknown, unknown>) => number
+  readonly nestedQuota?: (fiber: Fiber.Fiber<unknown, unknown>) => number
   /** Only for a systematic search. */
   readonly search?: Search
   /** Only for the members of the strategy `mixed` that rank their tasks. */
@@ -62,11 +62,11 @@ export interface Search {
   /** Takes a message of the network that is due, or the end of a sync. */
   readonly transmit: (link: string, text: string, deliver: () => void) => void
   /** Runs a fiber that continues on the stack of other code, as in Effect 4. With a quota of 0 it becomes a ready task. */
-  readonly nest: <A>(fiber: Fiber.RuntimeFiber<unknown, unknown>, run: (quota: number) => A) => A
+  readonly nest: <A>(fiber: Fiber.Fiber<unknown, unknown>, run: (quota: number) => A) => A
   /** Called for each task that becomes ready. Returns whether the search keeps it for later. */
   readonly hold: (task: Task) => boolean
   /** Called before each operation of a fiber. Returns whether the search delays the rest of its turn. */
-  readonly mustYield: (fiber: Fiber.RuntimeFiber<unknown, unknown>) => boolean
+  readonly mustYield: (fiber: Fiber.Fiber<unknown, unknown>) => boolean
 }
 
 /** The functions of the simulation that a search uses. */

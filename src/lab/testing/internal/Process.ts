@@ -3,18 +3,18 @@
  * never run. Code without a process belongs to the test.
  */
 import type * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
-import * as FiberRef from "effect/FiberRef"
-import type * as Runtime from "effect/Runtime"
 import { Ring } from "../../../actor/internal/Ring.js"
-import * as Fibers from "../../../edition/Fibers.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as OldFiberRef from "../../../old/FiberRef.js"
 import type { Cancellable, Timer, Timers } from "./Timers.js"
 
-type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
+type AnyFiber = Fiber.Fiber<unknown, unknown>
 
 /** The process of a fiber. Children inherit it, and a fiber that joins another one keeps its own. */
-export const currentProcess = FiberRef.unsafeMake<Process | undefined>(undefined, { join: (own) => own })
+export const currentProcess = OldFiberRef.unsafeMake<Process | undefined>(undefined, { join: (own) => own })
 
 /** The clock of a machine. It outlives its processes. */
 export class MachineClock {
@@ -159,8 +159,8 @@ export class Process {
   }
 
   /** Starts a fiber of the process. It is interruptible, even if its creator is not. */
-  fork<A, E, R>(runtime: Runtime.Runtime<R>, effect: Effect.Effect<A, E, R>): Fiber.RuntimeFiber<A, E> {
-    return Fibers.forkWith(runtime, effect, currentProcess, this)
+  fork<A, E, R>(runtime: Context.Context<R>, effect: Effect.Effect<A, E, R>): Fiber.Fiber<A, E> {
+    return Microtask.runForkWith(Context.add(runtime, currentProcess, this), effect)
   }
 
   /** `origin` is the callback of the program, or the fiber that sleeps. It describes the timer if it leaks. */
@@ -184,7 +184,7 @@ export class Process {
       if (typeof origin === "function") {
         return `a timer for ${String(origin).replaceAll(/\s+/g, " ").slice(0, 100)}, ${due}`
       }
-      return origin !== undefined && Fibers.poll(origin as AnyFiber) !== null ? [] : `a sleep, ${due}` // see `after`
+      return origin !== undefined && (origin as AnyFiber).pollUnsafe() !== undefined ? [] : `a sleep, ${due}` // see `after`
     })
   }
 
@@ -200,7 +200,7 @@ export class Process {
 
   /** Returns the fibers that have not ended. */
   liveFibers(): ReadonlyArray<AnyFiber> {
-    for (const fiber of this.fibers) if (Fibers.poll(fiber) !== null) this.fibers.delete(fiber)
+    for (const fiber of this.fibers) if (fiber.pollUnsafe() !== undefined) this.fibers.delete(fiber)
     return [...this.fibers]
   }
 

@@ -5,11 +5,10 @@
 import type * as Fiber from "effect/Fiber"
 import { actorOf } from "../../../actor/internal/actorFiber.js"
 import { BUSY } from "../../../actor/internal/Status.js"
-import * as Fibers from "../../../edition/Fibers.js"
 import { currentProcess } from "./Process.js"
 import { blockersOf, obstacleOf } from "./scheduling.js"
 
-type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
+type AnyFiber = Fiber.Fiber<unknown, unknown>
 
 export class Roster {
   private readonly numbers = new Map<AnyFiber, number>()
@@ -29,7 +28,7 @@ export class Roster {
 
   /** Returns the node of a fiber, its number, and its actor or span. */
   nameOf(fiber: AnyFiber): string {
-    const node = Fibers.refOf(fiber, currentProcess)?.name
+    const node = fiber.getRef(currentProcess)?.name
     return [node, `#${this.numberOf(fiber)}`, actorOf(fiber)?.path ?? spanOf(fiber)].filter(Boolean).join(" ")
   }
 
@@ -40,8 +39,8 @@ export class Roster {
     const lines: Array<string> = []
     for (const fiber of this.numbers.keys()) {
       const actor = actorOf(fiber)
-      if (Fibers.poll(fiber) !== null || (actor !== undefined && actor.status !== BUSY)) continue
-      const process = Fibers.refOf(fiber, currentProcess)
+      if (fiber.pollUnsafe() !== undefined || (actor !== undefined && actor.status !== BUSY)) continue
+      const process = fiber.getRef(currentProcess)
       if (process?.state === "ended") continue
       lines.push(process?.state === "paused" ? `${this.nameOf(fiber)} is paused with its node` : this.describe(fiber))
     }
@@ -56,17 +55,15 @@ export class Roster {
   }
 
   private reasonOf(fiber: AnyFiber): string {
-    if (Fibers.refOf(fiber, currentProcess)?.isAsleep(fiber) === true) return "the end of a sleep"
+    if (fiber.getRef(currentProcess)?.isAsleep(fiber) === true) return "the end of a sleep"
     const ids = new Set(blockersOf(fiber))
-    ids.delete(Fibers.idOf(fiber)) // a fiber that takes from a queue creates the Deferred for which it waits
-    const others = [...this.numbers.keys()].filter((other) => ids.has(Fibers.idOf(other))).map((other) =>
-      this.nameOf(other)
-    )
+    ids.delete(fiber.id) // a fiber that takes from a queue creates the Deferred for which it waits
+    const others = [...this.numbers.keys()].filter((other) => ids.has(other.id)).map((other) => this.nameOf(other))
     return obstacleOf(fiber, others)
   }
 }
 
 const spanOf = (fiber: AnyFiber): string | undefined => {
-  const span = Fibers.spanOf(fiber)
+  const span = fiber.cache.span
   return span?._tag === "Span" ? span.name : undefined
 }

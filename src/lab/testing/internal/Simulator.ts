@@ -6,12 +6,11 @@
  * complete. If a fiber is woken after the run has come to a standstill, the event came from outside.
  */
 import * as Cause from "effect/Cause"
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type * as Fiber from "effect/Fiber"
+import * as Fiber from "effect/Fiber"
 import * as Inspectable from "effect/Inspectable"
 import * as Logger from "effect/Logger"
 import type * as Scope from "effect/Scope"
@@ -23,8 +22,9 @@ import type { Choice } from "../../../core/Choice.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import * as Prng from "../../../core/Prng.js"
 import { Journal } from "../../../durable/actors/internal/journal/Journal.js"
-import * as Clocks from "../../../edition/Clocks.js"
-import * as Fibers from "../../../edition/Fibers.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Clocks from "../../../time/Clocks.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
 import { Coordinators, isIndirect } from "./Coordinators.js"
 import {
@@ -203,9 +203,9 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** The process whose code runs now. Undefined for the test. */
   private process: Process | undefined = undefined
   /** The last fiber that was found to be allowed to run in `process`. */
-  private admitted: Fiber.RuntimeFiber<unknown, unknown> | undefined = undefined
+  private admitted: Fiber.Fiber<unknown, unknown> | undefined = undefined
   /** The fiber of the present task, until it begins to run. */
-  private owner: Fiber.RuntimeFiber<unknown, unknown> | undefined = undefined
+  private owner: Fiber.Fiber<unknown, unknown> | undefined = undefined
 
   /** `onEnd` is called once, on its own stack. */
   constructor(
@@ -254,14 +254,14 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   private inside(program: Effect.Effect<A, E, Scope.Scope>): Effect.Effect<A, E> {
     return Effect.scoped(program).pipe(
       Effect.provideService(Dispatcher, this.turnsOf(undefined)),
-      Effect.withClock(clock(this))
+      Effect.provideService(Clock.Clock, clock(this))
     )
   }
 
   private readonly logger = Logger.make<unknown, void>(({ cause, message }) => {
     this.quota += logged
-    const fiber = Fibers.current()
-    if (fiber !== undefined && this.awaited.has(fiber) && message === unhandled && !Cause.isDie(cause)) return
+    const fiber = Fiber.getCurrent()
+    if (fiber !== undefined && this.awaited.has(fiber) && message === unhandled && !Cause.hasDies(cause)) return
     for (const part of [message].flat()) if (part instanceof Error) this.onCaught(part, "an error was logged")
     this.tell(fiber, "log", () => {
       return textOf([message, Cause.prettyErrors(cause).map((error) => error.message)].flat())
@@ -270,7 +270,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
 
   // ---- Scheduler: called by Effect
 
-  shouldYield(fiber: Fiber.RuntimeFiber<unknown, unknown>): number | false {
+  shouldYield(fiber: Fiber.Fiber<unknown, unknown>): number | false {
     if (fiber !== this.admitted && !this.admit(fiber)) return noPriority
     if (fiber.currentOpCount < this.quota) return this.search?.mustYield(fiber) === true ? noPriority : false
     if (fiber.currentOpCount === this.quota) {
@@ -285,7 +285,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
 
   /** Called by `actor/internal/shortPath`. A systematic search can end a turn at any operation. */
-  hasWholeTurn(fiber: Fiber.RuntimeFiber<unknown, unknown>): boolean {
+  hasWholeTurn(fiber: Fiber.Fiber<unknown, unknown>): boolean {
     return this.quota >= stock && this.search === undefined && Globals.current() === this && this.admit(fiber)
   }
 
@@ -298,20 +298,20 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
 
   /** A fiber can start on the stack of other code. It must yield if that code belongs to another process. */
-  private admit(fiber: Fiber.RuntimeFiber<unknown, unknown>): boolean {
-    const process = this.clusters === 0 ? undefined : Fibers.refOf(fiber, currentProcess)
+  private admit(fiber: Fiber.Fiber<unknown, unknown>): boolean {
+    const process = this.clusters === 0 ? undefined : fiber.getRef(currentProcess)
     process?.adopt(fiber)
     if (process !== this.process || (process !== undefined && process.state !== "running")) return false
     this.admitted = fiber
     return true
   }
 
-  scheduleTask(run: () => void, _priority: number, fiber?: Fiber.RuntimeFiber<unknown, unknown>): void {
+  scheduleTask(run: () => void, _priority: number, fiber?: Fiber.Fiber<unknown, unknown>): void {
     if (fiber !== undefined && isIndirect(run, fiber)) {
-      if (this.coordinators.add(Fibers.current(), fiber)) this.endTurn()
+      if (this.coordinators.add(Fiber.getCurrent(), fiber)) this.endTurn()
     }
     if (fiber === undefined || this.clusters === 0) return this.schedule({ run, fiber, process: this.process })
-    const process = Fibers.refOf(fiber, currentProcess)
+    const process = fiber.getRef(currentProcess)
     process?.adopt(fiber)
     this.schedule({ run, fiber, process })
   }
@@ -322,7 +322,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
 
   /** Effect 4 also runs a fiber on the stack of the code that starts or resumes it. That is a turn of its own. */
-  runFiber<B>(fiber: Fiber.RuntimeFiber<unknown, unknown>, run: () => B): B {
+  runFiber<B>(fiber: Fiber.Fiber<unknown, unknown>, run: () => B): B {
     if (fiber === this.owner) {
       this.owner = undefined
       return run()
@@ -334,7 +334,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     return this.nestedTurn(fiber, order.nestedQuota?.(fiber) ?? order.quota(), run)
   }
 
-  private nestedTurn<B>(fiber: Fiber.RuntimeFiber<unknown, unknown>, quota: number, run: () => B): B {
+  private nestedTurn<B>(fiber: Fiber.Fiber<unknown, unknown>, quota: number, run: () => B): B {
     const outer = this.quota
     this.turns++
     this.quota = quota
@@ -385,7 +385,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** Warns if a fiber of the test runs the code of a process. */
   noticeCaller(process: Process | undefined): void {
     if (process === undefined || this.process !== undefined || this.warnings === undefined) return
-    const fiber = Fibers.current()
+    const fiber = Fiber.getCurrent()
     if (fiber === undefined || fiber !== this.admitted) return
     this.warn(
       `the test calls a node outside of \`run\`: a kill or a pause of ${process.name} does not affect that call`
@@ -395,7 +395,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** Makes a defect the result of a run that would pass. Nobody may have joined the fiber that had it. */
   forbidSuccess(cause: Cause.Cause<unknown>): void {
     this.atEnd(() => {
-      if (this.exit?._tag === "Success" && Cause.isDie(cause)) this.fail(Cause.squash(cause))
+      if (this.exit?._tag === "Success" && Cause.hasDies(cause)) this.fail(Cause.squash(cause))
     })
   }
 
@@ -492,12 +492,12 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
 
   readonly isFiberForeign = (): boolean => {
-    const fiber = Fibers.current()
+    const fiber = Fiber.getCurrent()
     return fiber !== undefined && !isDriven(fiber, this)
   }
 
   readonly record: Stage["record"] = (who, what, text, sent) => {
-    const fiber = Fibers.current()
+    const fiber = Fiber.getCurrent()
     if (fiber !== undefined) this.fibers.numberOf(fiber) // also without a trace, which must not change the numbers
     if (!this.setup.isTold) return 0
     return this.add(
@@ -545,7 +545,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     this.stirs = this.hasPromises = true
     promise[creator] = this.process ?? this
     promise[upstream] = parent
-    if (this.warnings === undefined || parent === undefined || Fibers.current() === undefined) return
+    if (this.warnings === undefined || parent === undefined || Fiber.getCurrent() === undefined) return
     this.promises.set(promise, this.timers.now)
   }
   readonly onReaction = (promise: Owned | undefined): void => {
@@ -559,7 +559,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
   readonly onLate = (): void => {
     const { handled } = this
-    if (handled?.[receivers] === undefined || Fibers.current() !== undefined) return
+    if (handled?.[receivers] === undefined || Fiber.getCurrent() !== undefined) return
     handled[receivers]--
     this.handled = undefined
     this.late.set(handled, this.timers.now)
@@ -572,8 +572,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     }
   }
   readonly onCause: Globals.World["onCause"] = (fiber, cause, message) => {
-    const process = Fibers.refOf(fiber, currentProcess) ?? this.process
-    const isDie = Cause.isDie(cause)
+    const process = fiber.getRef(currentProcess) ?? this.process
+    const isDie = Cause.hasDies(cause)
     if (message === undefined) {
       this.addFailures(cause, process, { source: "a fiber has failed, and nobody has joined it", isFinal: false })
     } else if (isDie && message !== unhandled) {
@@ -589,9 +589,9 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
   /** Applications and Synod's services call `crash` too. In a node, only the fiber of `run` belongs to the test. */
   readonly onCrashRequest = (defect: unknown): void => {
-    const fiber = Fibers.current()
+    const fiber = Fiber.getCurrent()
     if (fiber === undefined || !isDriven(fiber, this)) return
-    if (Fibers.refOf(fiber, currentProcess) === undefined || this.awaited.has(fiber)) this.injected.add(defect)
+    if (fiber.getRef(currentProcess) === undefined || this.awaited.has(fiber)) this.injected.add(defect)
   }
 
   private addFailures(
@@ -691,7 +691,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     this.owner = undefined
     this.switchTo(undefined)
     if (fiber === undefined) return
-    if (Fibers.poll(fiber) !== null) this.fibers.forget(fiber)
+    if (fiber.pollUnsafe() !== undefined) this.fibers.forget(fiber)
     const released = this.coordinators.release(fiber)
     if (released !== undefined) this.ready.push(released)
   }
@@ -705,10 +705,10 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
 
   /** Adds the fiber to the hash, and an entry to the trace if there is one. */
-  private tell(fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined, what: Entry["what"], text: () => string): void {
+  private tell(fiber: Fiber.Fiber<unknown, unknown> | undefined, what: Entry["what"], text: () => string): void {
     this.transcript.mix(fiber === undefined ? 0 : this.fibers.numberOf(fiber))
     if (!this.setup.isTold || (what === "turn" && this.clusters > 0)) return
-    const node = (fiber === undefined ? this.process : Fibers.refOf(fiber, currentProcess))?.name
+    const node = (fiber === undefined ? this.process : fiber.getRef(currentProcess))?.name
     const who = fiber !== undefined ? this.fibers.nameOf(fiber) : node === undefined ? "actors" : `${node} actors`
     this.add(node, who, what, text())
   }
@@ -749,10 +749,10 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     const all = this.resources()
     const resources = all.filter((name) => !harmless.has(name))
     Globals.enter(undefined)
-    if (this.clusters > 0 && all.includes("Timeout") && Exit.isFailure(exit) && !Cause.isEmpty(exit.cause)) {
+    if (this.clusters > 0 && all.includes("Timeout") && Exit.isFailure(exit) && !(exit.cause.reasons.length === 0)) {
       // it may be a timer of the test runner, so it only adds to a failure
       const escape = new Escape({ resources: ["Timeout"], wokenBy: undefined })
-      exit = Exit.failCause(Cause.sequential(exit.cause, Cause.fail(escape)))
+      exit = Exit.failCause(Cause.combine(exit.cause, Cause.fail(escape)))
     }
     // after a timeout in virtual time, the program may have continued without the result of its I/O
     const result = resources.length === 0 ? exit : Exit.fail(new Escape({ resources, wokenBy: undefined }))
@@ -825,11 +825,11 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     if (this.isOver) return
     const cause = Exit.isFailure(exit) ? exit.cause : Cause.empty
     // a search gives up a run with an empty cause, and its test had no chance to see what it expects
-    if (Exit.isSuccess(exit) || !Cause.isEmpty(cause)) this.judge(cause)
+    if (Exit.isSuccess(exit) || !(cause.reasons.length === 0)) this.judge(cause)
     const { clusters, faults, steering, turns } = this
     this.setup.tally?.add({ member: steering?.name, turns, hasNodes: clusters > 0, faults })
     this.abandon()
-    this.onEnd(this.defect === undefined ? exit : Exit.failCause(Cause.sequential(this.defect, cause)))
+    this.onEnd(this.defect === undefined ? exit : Exit.failCause(Cause.combine(this.defect, cause)))
   }
 }
 
@@ -850,8 +850,8 @@ const clock = ({ after, monotonic, now }: Globals.World): Clock.Clock =>
     now,
     () => BigInt(monotonic()) * 1_000_000n,
     (duration) =>
-      isYield(Duration.toMillis(duration)) ? Effect.yieldNow() : Effect.async<void>((resume) => {
-        const timer = after(Duration.toMillis(duration), () => resume(Effect.void), Fibers.current())
+      isYield(clampedMillis(duration)) ? Microtask.yieldNow : Microtask.callback<void>((resume) => {
+        const timer = after(clampedMillis(duration), () => resume(Effect.void), Fiber.getCurrent())
         return Effect.sync(() => void timer.cancel())
       })
   )

@@ -68,7 +68,7 @@ export class TestMembers {
 
   /** `start` starts the node on a blank disk. */
   add<N extends Member, E>(name: string, start: Effect.Effect<N, E>): Effect.Effect<N, E | ChangeError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (this.peers.includes(name)) return yield* failed("Invalid", `${name} is a member already`)
       const asked = yield* this.servingBeside(name)
       const controls = yield* this.at(asked, Effect.succeed)
@@ -86,7 +86,7 @@ export class TestMembers {
   }
 
   remove(node: Member): Effect.Effect<void, ChangeError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const asked = yield* this.servingBeside(node.name)
       const controls = yield* this.at(asked, Effect.succeed)
       const obstacle = controls.services.obstacle()
@@ -106,7 +106,7 @@ export class TestMembers {
   }
 
   wipe(node: Member): Effect.Effect<void, ChangeError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (!this.peers.includes(node.name)) return yield* failed("Invalid", `${node.name} was removed: add it again`)
       const controls = yield* this.at(yield* this.servingBeside(node.name), Effect.succeed)
       this.joins = isReplicated(controls) && controls.plan.algorithm !== "pbft"
@@ -131,7 +131,7 @@ export class TestMembers {
 
   /** Waits until another member serves, and returns it. */
   private servingBeside(name: string): Effect.Effect<Member, ChangeError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const others = (yield* this.running).filter((node) => node.name !== name)
       if (others.length === 0) return yield* failed("Unavailable", `no member runs beside ${name}`)
       return yield* Effect.raceAll(others.map((node) => Effect.as(this.untilServing(node), node)))

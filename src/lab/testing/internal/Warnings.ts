@@ -1,5 +1,6 @@
 /** Prints why the runs of one search may have tested less than it seems. */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../fibers/Microtask.js"
 
 /** The maximum number of warnings of one kind, which is the text before a colon or a quote. */
 const maxOfKind = 3
@@ -44,7 +45,7 @@ export class Warnings {
     promise.then(onSettled, onSettled)
   }
 
-  readonly conclude: Effect.Effect<void> = Effect.async((resume) => {
+  readonly conclude: Effect.Effect<void> = Microtask.callback((resume) => {
     for (const [text, isReached] of this.goals) if (!isReached) warn(text)
     if (this.promises === 0) resume(Effect.void)
     else setTimeout(() => resume(Effect.void), grace)

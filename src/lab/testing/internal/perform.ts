@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { SimulationError } from "../SimulationError.js"
 import * as Globals from "./Globals.js"
 import { type Setup, Simulator } from "./Simulator.js"
@@ -25,7 +26,7 @@ export interface Report<out A, out E> {
 }
 
 export const perform = <A, E>(program: Effect.Effect<A, E, Scope.Scope>, setup: Setup): Effect.Effect<Report<A, E>> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     const giveBack = Globals.borrow()
     let begun: Simulator<A, E> | undefined
     // the run has its own turn of the event loop: earlier tasks are done, and no other code runs in between

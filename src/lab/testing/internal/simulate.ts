@@ -1,12 +1,11 @@
 /** The body of a test of `it.sim`. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname, resolve } from "node:path"
-import * as Sides from "../../../edition/Sides.js"
 import * as Deterministic from "../Deterministic.js"
 import { summary } from "./story.js"
 
@@ -48,14 +47,14 @@ export const simulate = async <A, E>(
       process.stderr.write(`"${name}" fails under seed ${seed}: ${summary(failure)}\n${replay(seed)}\n`)
     }
   })
-  const verdict = await Effect.runPromiseExit(Effect.either(check), { signal: search.signal })
+  const verdict = await Effect.runPromiseExit(Effect.result(check), { signal: search.signal })
   clearTimeout(timer)
   if (search.signal.aborted) {
     throw new Error(`timed out after ${timeout} ms, and no seed has failed: raise \`timeout\`, or run fewer seeds`)
   }
   if (Exit.isFailure(verdict)) throw Cause.squash(verdict.cause)
-  if (Either.isRight(verdict.value)) return
-  const found = Sides.left(verdict.value)
+  if (Result.isSuccess(verdict.value)) return
+  const found = verdict.value.failure
   const written = page && found._tag === "Counterexample"
     ? writePage(page, Deterministic.toHtml(found, `${name}, seed ${found.seed}`))
     : ""

@@ -1,10 +1,11 @@
 /** The text of a failure: what happened before it, and its errors. */
 import * as Cause from "effect/Cause"
+import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
 import { type Entry, isChange } from "./Transcript.js"
 
 export const summary = (cause: Cause.Cause<unknown>): string =>
   Cause.prettyErrors(cause).map(({ message, name }) => name === "Error" ? message : `${name}: ${message}`).join("\n") ||
-  (Cause.isInterrupted(cause) ? "the fiber was interrupted" : "")
+  (Cause.hasInterrupts(cause) ? "the fiber was interrupted" : "")
 
 /** Returns an error, its `cause`, the cause of that, and so on. */
 export const chainOf = (error: unknown): ReadonlyArray<unknown> => {
@@ -12,7 +13,7 @@ export const chainOf = (error: unknown): ReadonlyArray<unknown> => {
   for (const link of chain) {
     const cause: unknown = Reflect.get(Object(link), "cause")
     if (Cause.isCause(cause)) {
-      for (const inner of [...Cause.failures(cause), ...Cause.defects(cause)]) chain.add(inner)
+      for (const inner of [...errorsOf(cause), ...defectsOf(cause)]) chain.add(inner)
     } else if (cause !== undefined) chain.add(cause)
   }
   return [...chain]
@@ -20,7 +21,7 @@ export const chainOf = (error: unknown): ReadonlyArray<unknown> => {
 
 /** Like `summary`, followed by the causes that it does not mention. */
 export const explanation = (cause: Cause.Cause<unknown>): string =>
-  [...Cause.failures(cause), ...Cause.defects(cause)].flatMap((error) => chainOf(error).slice(1)).reduce<string>(
+  [...errorsOf(cause), ...defectsOf(cause)].flatMap((error) => chainOf(error).slice(1)).reduce<string>(
     (text, inner) => {
       const message = inner instanceof Error ? inner.message : summary(Cause.die(inner))
       return text.includes(message) ? text : `${text}: ${message}`

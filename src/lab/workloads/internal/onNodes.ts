@@ -20,7 +20,7 @@ import { protocolOf, type System, type SystemModel, withLastClients } from "../.
 import * as Nodes from "../../testing/Nodes.js"
 import type { Ready, Seen } from "./ready.js"
 
-class Hosted extends Context.Tag("synod/internal/WorkloadNode")<Hosted, ProtocolNode.ProtocolNode<Vocabulary>>() {}
+class Hosted extends Context.Service<Hosted, ProtocolNode.ProtocolNode<Vocabulary>>()("synod/internal/WorkloadNode") {}
 
 const faultMillis = 4_000
 
@@ -47,7 +47,7 @@ export const onNodes = <P extends Vocabulary>(workload: Ready<P>): Effect.Effect
         codecs: ProtocolNode.completed(protocol, codecs as ProtocolNode.Codecs<Vocabulary>),
         onBatch: (state) => claims.note(node, state)
       })
-      return Layer.provide(Layer.scoped(Hosted, start), ActorSystem.layerLocal())
+      return Layer.provide(Layer.effect(Hosted, start), ActorSystem.layerLocal())
     }
     const nodes = yield* Effect.forEach(model.nodes, (node) => cluster.start(node, layerOf(node)), {
       concurrency: "unbounded"

@@ -10,12 +10,12 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import * as AST from "effect/SchemaAST"
+import * as Result from "effect/Result"
 import { Buffer } from "node:buffer"
 import { bytesOf } from "../bytes.js"
 import { ownFiltersOf } from "../schema/recordKeys.js"
+import * as AST from "../tree/SchemaAST.js"
 import type { Codec } from "../types.js"
 import { allPartsOf, answersOf, hasKeyFilterIn, schemasOf, weightOf } from "./keyLosses.js"
 import { type Conform, nothing } from "./Walk.js"
@@ -66,7 +66,7 @@ export const equalityOf = (makeCodec: () => Pick<Codec<unknown>, "encode">): Equ
   let codec: ReturnType<typeof makeCodec> | undefined
   const encoded = (value: unknown) => bytesOf((writer) => (codec ??= makeCodec()).encode(value, writer))
   return (one, other) =>
-    Either.getOrElse(Either.try(() => Buffer.compare(encoded(one), encoded(other)) === 0), () => false)
+    Result.getOrElse(Result.try(() => Buffer.compare(encoded(one), encoded(other)) === 0), () => false)
 }
 
 /**

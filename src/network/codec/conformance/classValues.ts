@@ -10,12 +10,12 @@
  */
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as AST from "effect/SchemaAST"
 import { Buffer } from "node:buffer"
 import { bytesOf } from "../bytes.js"
 import { type ClassNotes, isOwnFilter } from "../description/ownFilters.js"
 import { nameOf, ruleOf } from "../description/shape.js"
 import { anything } from "../schema/leafCodec.js"
+import * as AST from "../tree/SchemaAST.js"
 import type { Codec } from "../types.js"
 import { classesIn, isClass } from "./classKeys.js"
 import { allPartsOf, schemasOf, weightOf } from "./keyLosses.js"
@@ -65,7 +65,7 @@ export class ValueCensus extends KeyCensus {
 
   /** Returns what stands for the key of a map or the element of a set in a path. A key counts outside of classes too. */
   labelOf(conform: Conform, key: unknown, isKey: boolean, walk: Walk): unknown {
-    if (!Predicate.isObject(key)) return key
+    if (!Predicate.isObjectKeyword(key)) return key
     const { isInside } = this
     this.isInside ||= isKey
     const label = this.sumOf(conform, key, nothing, walk)
@@ -87,9 +87,9 @@ export class ValueCensus extends KeyCensus {
         this.part(i, item, one, before, walk)
         continue
       }
-      const known = Predicate.isObject(one) ? moved.objects.get(one) : moved.simple.get(one)
+      const known = Predicate.isObjectKeyword(one) ? moved.objects.get(one) : moved.simple.get(one)
       const sum = known ?? this.sumOf(item, one, nothing, walk)
-      if (Predicate.isObject(one)) moved.objects.set(one, sum)
+      if (Predicate.isObjectKeyword(one)) moved.objects.set(one, sum)
       else simple.set(one, sum)
       this.addAt(i, one, sum)
     }

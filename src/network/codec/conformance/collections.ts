@@ -22,7 +22,7 @@ import {
   UnreadLeaf
 } from "../../../core/internal/trie.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
-import { keysOf } from "../../../edition/HashNodes.js"
+import { keysOf } from "../schema/HashNodes.js"
 import { ValueCensus } from "./classValues.js"
 import { changesOf } from "./hashTrees.js"
 import { type Conform, type KeyCensus, nothing, type Walk } from "./Walk.js"
@@ -61,7 +61,7 @@ const countByIndex = (
     return clean.has(one)
   }
   value.forEach((one, i) => {
-    if (!Predicate.isObject(one) || one === earlier[i] || (!changed.has(one) && isClean(one))) return
+    if (!Predicate.isObjectKeyword(one) || one === earlier[i] || (!changed.has(one) && isClean(one))) return
     item(one, i < earlier.length ? earlier[i] : nothing, walk)
   })
 }
@@ -198,7 +198,7 @@ export const chunk = (item: Conform): Conform => {
     if (!Chunk.isChunk(value)) return walk.expect("a Chunk", value)
     const all = Chunk.toReadonlyArray(value)
     const conformed = items(all, Chunk.isChunk(before) ? Chunk.toReadonlyArray(before) : nothing, walk)
-    return conformed === all ? value : Chunk.unsafeFromArray(conformed as ReadonlyArray<unknown>) // see `array`
+    return conformed === all ? value : Chunk.fromArrayUnsafe(conformed as ReadonlyArray<unknown>) // see `array`
   }
 }
 
@@ -215,7 +215,7 @@ const hashKey = (key: Conform): Conform => (value, before, walk) => {
 /** Whether two values have the same classes and the same fields in the same order, which `Equal` may ignore. */
 const isAlike = (a: unknown, b: unknown): boolean => {
   if (Object.is(a, b)) return true
-  if (!Predicate.isObject(a) || !Predicate.isObject(b)) return false
+  if (!Predicate.isObjectKeyword(a) || !Predicate.isObjectKeyword(b)) return false
   const [own, others] = [Object.entries(a), Object.entries(b)]
   return Object.getPrototypeOf(a) === Object.getPrototypeOf(b) && own.length === others.length &&
     own.every(([name, one], i) => name === others[i]![0] && isAlike(one, others[i]![1]))

@@ -12,7 +12,6 @@
  * @internal
  */
 import * as Predicate from "effect/Predicate"
-import type * as AST from "effect/SchemaAST"
 import type { Node } from "../../../core/internal/trie.js"
 import { PageLost, type PageReader } from "../../../core/Pages.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
@@ -21,6 +20,7 @@ import { type Combination, combinations, derivations, originalOf } from "../deri
 import type { Values } from "../pages/mapEntries.js"
 import { constructorOf } from "../schema/effectTypes.js"
 import { stored } from "../schema/schemaCodec.js"
+import type * as AST from "../tree/SchemaAST.js"
 import type { Codec } from "../types.js"
 import { filterRanksOf, hasClassFilter } from "./classKeys.js"
 import { countingSimple, countingValues, ValueCensus } from "./classValues.js"
@@ -232,7 +232,7 @@ export const wholeChangeOf = <A>(codec: Codec<A>, after: A, before: A | typeof n
 
 /** Whether a plain object has some fields of a value, and has changed none of them. */
 const isSelection = (part: unknown, value: unknown): boolean =>
-  Predicate.isRecord(part) && Predicate.isRecord(value) && Object.getPrototypeOf(part) === Object.prototype &&
+  Predicate.isObject(part) && Predicate.isObject(value) && Object.getPrototypeOf(part) === Object.prototype &&
   Object.keys(part).every((key) => Object.is(part[key], value[key]))
 
 const combined = ({ codecs, join, split }: Combination, parts: ReadonlyArray<Conform>): Conform => {
@@ -270,11 +270,11 @@ const combined = ({ codecs, join, split }: Combination, parts: ReadonlyArray<Con
   }
 }
 
-const keysOf = (value: unknown): ReadonlyArray<string> => Predicate.isRecord(value) ? Object.keys(value) : []
+const keysOf = (value: unknown): ReadonlyArray<string> => Predicate.isObject(value) ? Object.keys(value) : []
 
 /** Whether an object has another class than its earlier version, or a new field. */
 const hasNewForm = (value: unknown, before: unknown): boolean => {
-  if (!Predicate.isRecord(value)) return false
-  if (!Predicate.isRecord(before) || Object.getPrototypeOf(value) !== Object.getPrototypeOf(before)) return true
+  if (!Predicate.isObject(value)) return false
+  if (!Predicate.isObject(before) || Object.getPrototypeOf(value) !== Object.getPrototypeOf(before)) return true
   return Object.keys(value).some((key) => !Object.hasOwn(before, key))
 }

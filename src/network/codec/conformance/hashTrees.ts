@@ -6,7 +6,7 @@
  */
 import type * as HashMap from "effect/HashMap"
 import * as Predicate from "effect/Predicate"
-import { entriesIn } from "../../../edition/HashNodes.js"
+import { entriesIn } from "../schema/HashNodes.js"
 
 type Entry = readonly [unknown, unknown]
 

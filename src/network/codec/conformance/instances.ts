@@ -5,10 +5,10 @@
  * @internal
  */
 import * as Option from "effect/Option"
-import * as AST from "effect/SchemaAST"
 import { nameOf } from "../description/shape.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { constructorOf } from "../schema/effectTypes.js"
+import * as AST from "../tree/SchemaAST.js"
 import type { Codec } from "../types.js"
 
 export interface Opaque {

@@ -4,10 +4,8 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
+import * as Result from "effect/Result"
 import { Writer } from "../bytes.js"
 import { combinations, derivations, originalOf } from "../derivations.js"
 import { isOwnFilter } from "../description/ownFilters.js"
@@ -18,6 +16,8 @@ import { partsOf } from "../schema/defaults.js"
 import { choosesByFilter, filtersKeys } from "../schema/recordKeys.js"
 import { SkipWatcher } from "../schema/skippedKeys.js"
 import { byLoss, rewriting } from "../schema/variants.js"
+import * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import type { Codec } from "../types.js"
 import type { Conform } from "./Walk.js"
 
@@ -105,7 +105,7 @@ export const answersOf = (root: AST.AST): (value: unknown) => ReadonlyMap<string
   )
   return (value) => {
     const found = answers
-    Either.try(() => encode(value))
+    Result.try(() => encode(value))
     answers = new Map()
     return found
   }
@@ -145,7 +145,7 @@ export const countingLosses = (
 /** True if a codec that keeps all keys writes more for a value than for what is left of it, or must skip a key too. */
 export const hasLostBytes = (keeping: Pick<Codec<unknown>, "encode">, value: unknown, left: unknown): boolean => {
   const [whole, rest] = [new SkipWatcher(), new Writer()]
-  const encoded = Either.try(() => [keeping.encode(value, whole), keeping.encode(left, rest)])
+  const encoded = Result.try(() => [keeping.encode(value, whole), keeping.encode(left, rest)])
   // a key that was skipped may have a value without an encoding
-  return Either.isLeft(encoded) || whole.hasSkipped || whole.length > rest.length
+  return Result.isFailure(encoded) || whole.hasSkipped || whole.length > rest.length
 }

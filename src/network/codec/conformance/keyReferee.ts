@@ -4,16 +4,15 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
-import * as Sides from "../../../edition/Sides.js"
+import * as Result from "effect/Result"
 import { isOwnFilter } from "../description/ownFilters.js"
 import { ruleOf } from "../description/shape.js"
 import { isOverlapping } from "../schema/overlaps.js"
 import { filtersKeys } from "../schema/recordKeys.js"
 import { rewriting } from "../schema/variants.js"
+import * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import type { Codec } from "../types.js"
 import { allPartsOf, keyIdOf, schemasOf, weightOf } from "./keyLosses.js"
 
@@ -48,7 +47,7 @@ export const withReferee = <A>(chosen: Referee, run: () => A): A => {
 /** Returns an issue of the edition in use. */
 const refuse = (key: string) => {
   const parsed = Schemas.decoderOf(new AST.Literal(null))(key)
-  return Either.isLeft(parsed) ? Option.some(Sides.left(parsed)) : Option.none()
+  return Result.isFailure(parsed) ? Option.some(parsed.failure) : Option.none()
 }
 
 const refereedKey = (record: AST.TypeLiteral, ast: AST.AST): AST.AST => {

@@ -7,9 +7,8 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import * as Sides from "../../../edition/Sides.js"
+import * as Result from "effect/Result"
 import { bytesOf, Reader } from "../bytes.js"
 import { type Constant, constantOf, type Described, type Struct, type Tuple } from "../description/shape.js"
 import { bare, isImplied, say, tagsOf } from "../description/typeNames.js"
@@ -216,10 +215,10 @@ const ofContainers = ({ shape }: Described, parts: ReadonlyArray<Test>): Body =>
       })
     case "either":
       return through(parts, (value, before, walk) => {
-        if (!Either.isEither(value)) return
-        const earlier = Either.isEither(before) && before._tag === value._tag ? Either.merge(before) : nothing
-        if (Either.isRight(value)) walk.part("right", first, Sides.right(value), earlier)
-        else walk.part("left", second, Sides.left(value), earlier)
+        if (!Result.isResult(value)) return
+        const earlier = Result.isResult(before) && before._tag === value._tag ? Result.merge(before) : nothing
+        if (Result.isSuccess(value)) walk.part("right", first, value.success, earlier)
+        else walk.part("left", second, value.failure, earlier)
       })
     default: {
       const split = shape.kind === "combine" ? shape.split : undefined

@@ -4,11 +4,8 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
-import * as Sides from "../../../edition/Sides.js"
+import * as Result from "effect/Result"
 import { maxDepth } from "../bytes.js"
 import { AnnotationId, isKnown } from "../schema/declaredCodec.js"
 import { constructorOf, schemaOf } from "../schema/effectTypes.js"
@@ -21,6 +18,8 @@ import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
 import { throughSchema } from "../schema/throughSchema.js"
 import { instanceMakerOf } from "../schema/typeSide.js"
 import { memberOf } from "../schema/unionCodec.js"
+import * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import type { Codec } from "../types.js"
 import { countingKeys, equalityOf } from "./classKeys.js"
 import { hasFixedLayout, ValueCensus } from "./classValues.js"
@@ -129,7 +128,7 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   let isFixed: boolean | undefined
   const hasLost = (value: unknown, left: unknown) => hasLostBytes(keeper ??= nodeOf(compiler(true)), value, left)
   const hasRefusedKey = (value: unknown): boolean =>
-    Either.getOrElse(Either.try(() => hasLost(value, dropping(value, nothing, new Walk("state")))), () => true)
+    Result.getOrElse(Result.try(() => hasLost(value, dropping(value, nothing, new Walk("state")))), () => true)
   let isOpaque: boolean | undefined
   const protect = (part: unknown): void => {
     freezeDeep(part)
@@ -347,12 +346,12 @@ const option = (inner: Conform): Conform => (value, before, walk) => {
 }
 
 const either = (right: Conform, left: Conform): Conform => (value, before, walk) => {
-  if (!Either.isEither(value)) return walk.expect("an Either", value)
-  const one = Either.merge(value)
-  const earlier = Either.isEither(before) && before._tag === value._tag ? Either.merge(before) : nothing
-  const isRight = Either.isRight(value)
+  if (!Result.isResult(value)) return walk.expect("an Either", value)
+  const one = Result.merge(value)
+  const earlier = Result.isResult(before) && before._tag === value._tag ? Result.merge(before) : nothing
+  const isRight = Result.isSuccess(value)
   const conformed = walk.part(isRight ? "right" : "left", isRight ? right : left, one, earlier)
-  return Object.is(conformed, one) ? value : isRight ? Either.right(conformed) : Either.left(conformed)
+  return Object.is(conformed, one) ? value : isRight ? Result.succeed(conformed) : Result.fail(conformed)
 }
 
 const bytes: Conform = (value, _, walk) => {
@@ -379,11 +378,11 @@ const instance = (ast: AST.AST, of: AST.AST, context: Context, make: (fields: un
       return value
     }
     const made = make(fields(value, before, walk))
-    if (!Either.isEither(made) || Either.isLeft(made)) return walk.fail(`a filter of ${ast} refuses a part of it`)
-    if (!isPlain(value) && Object.getPrototypeOf(Sides.right(made)) !== Object.getPrototypeOf(value)) {
+    if (!Result.isResult(made) || Result.isFailure(made)) return walk.fail(`a filter of ${ast} refuses a part of it`)
+    if (!isPlain(value) && Object.getPrototypeOf(made.success) !== Object.getPrototypeOf(value)) {
       walk.warn(`an instance of another class is stored as ${String(ast)}`)
     }
-    return Sides.right(made)
+    return made.success
   }
 }
 
@@ -416,10 +415,10 @@ const unwrapping = (ast: AST.Transformation, go: Part): Conform => {
   const [{ transformation }, opaque, inner] = [ast, whole(ast), lazily(() => go(ast.from))]
   if (!AST.isFinalTransformation(transformation) || hasKeyFilterIn(ast.to)) return opaque
   const unwrapped = (value: unknown): unknown => {
-    const encoded: unknown = Either.getOrUndefined(
-      Either.try(() => transformation.encode(value, AST.defaultParseOption, ast, value))
+    const encoded: unknown = Result.getOrUndefined(
+      Result.try(() => transformation.encode(value, AST.defaultParseOption, ast, value))
     )
-    return Either.isEither(encoded) && Either.isRight(encoded) ? Sides.right(encoded) : nothing
+    return Result.isResult(encoded) && Result.isSuccess(encoded) ? encoded.success : nothing
   }
   return (value, before, walk) => {
     const looksInside = walk.census?.isPositional === true || walk.census instanceof ValueCensus

@@ -2,10 +2,10 @@
  * The shapes of all codecs: of those from a Schema, of combinators, which have the shapes of their parts, and of those
  * that were written by hand.
  */
-import type * as AST from "effect/SchemaAST"
 import { type Combination, combinations, compositions, derivations, originalOf } from "../derivations.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { type Defaults, defaultsOf, noDefaults } from "../schema/defaults.js"
+import type * as AST from "../tree/SchemaAST.js"
 import type { Codec } from "../types.js"
 import { describe, type Side } from "./description.js"
 import { detailed } from "./detail.js"

@@ -3,8 +3,8 @@
  * (partition refinement). A part that occurs twice or contains itself becomes a definition. Definitions are numbered in
  * the order of their first use.
  */
-import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
 import * as Canonical from "../../../core/Canonical.js"
 import { type Defaults, noDefaults, storedDefaults } from "../schema/defaults.js"
 import * as firstNotation from "./firstNotation.js"
@@ -87,8 +87,8 @@ export const isSame = (a: Fingerprints, b: Fingerprints): boolean =>
 
 /** A JSON text without the details of the descriptions in it. Any other text stays as it is. */
 export const withoutDetail = (text: string): string =>
-  !text.includes(`"detail":{"fingerprint"`) ? text : Either.getOrElse(
-    Either.try(() => JSON.stringify(JSON.parse(text), skipDetail)),
+  !text.includes(`"detail":{"fingerprint"`) ? text : Result.getOrElse(
+    Result.try(() => JSON.stringify(JSON.parse(text), skipDetail)),
     () => text
   )
 
@@ -190,16 +190,16 @@ const isSmall = (shape: Shape<number>, shapes: ReadonlyMap<number, Shape<number>
  * Returns the graphs of a stored description, or what is wrong with it. `most` limits the work as in `describe`, for a
  * description from the network.
  */
-export const readSide = (stored: unknown, most = Infinity): Either.Either<Side, string> =>
-  Either.gen(function*() {
-    const json = yield* Either.try({
+export const readSide = (stored: unknown, most = Infinity): Result.Result<Side, string> =>
+  Result.gen(function*() {
+    const json = yield* Result.try({
       try: () => typeof stored === "string" ? JSON.parse(stored.replace(/^\uFEFF/, "")) as unknown : stored,
       catch: (error) => `it is not JSON: ${String(error)}`
     })
     const plain = yield* graphOf(json, most)
     const { detail } = json as Description // `graphOf` has checked the rest
     if (detail === undefined) return { plain, node: plain, defaults: noDefaults }
-    const full = yield* Either.try({
+    const full = yield* Result.try({
       try: () => {
         const [type, definitions] = notation.edited(partsOf(json as Description), detail.edits) as Array<unknown>
         return { synod: "schema/2", fingerprint: detail.fingerprint, type, definitions }
@@ -210,11 +210,11 @@ export const readSide = (stored: unknown, most = Infinity): Either.Either<Side, 
   })
 
 /** Returns the layout of a stored description, without its details. */
-export const read = (stored: unknown, most = Infinity): Either.Either<Described, string> =>
-  Either.map(readSide(stored, most), ({ plain }) => plain)
+export const read = (stored: unknown, most = Infinity): Result.Result<Described, string> =>
+  Result.map(readSide(stored, most), ({ plain }) => plain)
 
-const graphOf = (json: unknown, most: number): Either.Either<Described, string> => {
-  return Either.flatMap(contentOf(json), ({ definitions, fingerprint, type }) => {
+const graphOf = (json: unknown, most: number): Result.Result<Described, string> => {
+  return Result.flatMap(contentOf(json), ({ definitions, fingerprint, type }) => {
     const boxes = definitions.map((): { shape: Shape<Described> } => ({ shape: { kind: "never" } }))
     const link = (part: Part): Described =>
       part.kind === "defined" ? boxes[part.as] ?? { shape: { kind: "never" } } : { shape: mapShape(part, link) }
@@ -222,19 +222,19 @@ const graphOf = (json: unknown, most: number): Either.Either<Described, string> 
       boxes[i]!.shape = part.kind === "defined" ? { kind: "suspended", of: link(part) } : mapShape(part, link)
     })
     const root = link(type)
-    const described = Either.try({ try: () => describe(root, noDefaults, most), catch: String })
-    return Either.flatMap(described, (own) =>
+    const described = Result.try({ try: () => describe(root, noDefaults, most), catch: String })
+    return Result.flatMap(described, (own) =>
       own.fingerprint === fingerprint
-        ? Either.right(root)
-        : Either.left("its fingerprint does not match its content: the text was edited or is incomplete"))
+        ? Result.succeed(root)
+        : Result.fail("its fingerprint does not match its content: the text was edited or is incomplete"))
   })
 }
 
-const contentOf = (json: unknown): Either.Either<Content, string> => {
+const contentOf = (json: unknown): Result.Result<Content, string> => {
   if (!Predicate.hasProperty(json, "synod") || json.synod !== "schema/2") return firstNotation.read(json)
   // checked by `notation`, and by the fingerprint
   const { definitions = [], fingerprint, type } = json as Partial<Description>
-  return Either.try({
+  return Result.try({
     try: () => ({
       fingerprint: String(fingerprint),
       type: notation.read(type),

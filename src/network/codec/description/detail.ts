@@ -6,11 +6,11 @@
  * copy with the details. The copy has the layout of the original. A marker whose place the shape does not have, such as
  * a field of a struct that is transformed to a number, is added to the nearest part above it.
  */
-import * as Either from "effect/Either"
-import type * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
+import * as Result from "effect/Result"
 import { notA } from "../schema/hints.js"
 import { isMember, markersIn, type Source, View } from "../schema/sources.js"
+import type * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import { type Described, follow, type Rule, type Shape, withParts } from "./shape.js"
 import { bare } from "./typeNames.js"
 
@@ -128,7 +128,7 @@ const checking = (decode: NonNullable<Described["decode"]>, ast: AST.AST): NonNu
   const parse = Schemas.decoderOf(ast)
   return (reader) => {
     const value = decode(reader)
-    return Either.isRight(parse(value)) ? value : reader.fail(notA(ast))
+    return Result.isSuccess(parse(value)) ? value : reader.fail(notA(ast))
   }
 }
 

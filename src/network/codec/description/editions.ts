@@ -1,5 +1,5 @@
 /** The types whose bytes are equal in both editions of Effect, and whose values behave differently there. */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type { Difference } from "../translation/differences.js"
 import { validDate } from "../translation/refinements.js"
 import { type Description, readSide } from "./description.js"
@@ -21,7 +21,7 @@ export const editionDifferences = (before: InEdition, after: InEdition): Readonl
   const [from, to] = [before.effect ?? 3, after.effect ?? 3]
   if (from === to) return []
   const [old, next] = [before, after].map(({ description }) =>
-    placesIn(Either.getOrThrowWith(readSide(description), (reason) => new TypeError(reason)).node)
+    placesIn(Result.getOrThrowWith(readSide(description), (reason) => new TypeError(reason)).node)
   )
   const visible = new Set((to === 4 ? next! : old!).flatMap(({ node }) => brandsOf(bare(node).rules)))
   const found = [

@@ -4,8 +4,8 @@
  */
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as AST from "effect/SchemaAST"
 import type { Reader, Writer } from "../bytes.js"
+import * as AST from "../tree/SchemaAST.js"
 import type { Codec } from "../types.js"
 
 export interface Described {

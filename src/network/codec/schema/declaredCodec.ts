@@ -2,12 +2,11 @@
  * The codecs of declarations with known content: Option, Either, ReadonlyMap, ReadonlySet, Uint8Array and Date,
  * recognised by their type constructor, and declarations with their own codec.
  */
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as AST from "effect/SchemaAST"
-import * as Sides from "../../../edition/Sides.js"
+import * as Result from "effect/Result"
 import { nameOf } from "../description/shape.js"
+import * as AST from "../tree/SchemaAST.js"
 import type { Codec } from "../types.js"
 import { type Compile, type Node, padded } from "./node.js"
 
@@ -87,12 +86,12 @@ const option = (inner: Node): Node => ({
 /** The type parameters of Either are [right, left]. */
 const either = (right: Node, left: Node): Node => ({
   encode: (value, writer) => {
-    const self = value as Either.Either<unknown, unknown>
-    writer.boolean(Either.isRight(self))
-    if (Either.isRight(self)) right.encode(Sides.right(self), writer)
-    else left.encode(Sides.left(self), writer)
+    const self = value as Result.Result<unknown, unknown>
+    writer.boolean(Result.isSuccess(self))
+    if (Result.isSuccess(self)) right.encode(self.success, writer)
+    else left.encode(self.failure, writer)
   },
-  decode: (reader) => reader.boolean() ? Either.right(right.decode(reader)) : Either.left(left.decode(reader)),
+  decode: (reader) => reader.boolean() ? Result.succeed(right.decode(reader)) : Result.fail(left.decode(reader)),
   isEmpty: false,
   shape: { kind: "either", of: [right, left] }
 })

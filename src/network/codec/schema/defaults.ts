@@ -3,10 +3,10 @@
  * does not visit.
  */
 import * as Option from "effect/Option"
-import type * as AST from "effect/SchemaAST"
 import { Buffer } from "node:buffer"
 import { bytesOf } from "../bytes.js"
 import type { Described, Field, Struct } from "../description/shape.js"
+import type * as AST from "../tree/SchemaAST.js"
 import { propertiesOf, unfolded } from "./sides.js"
 
 /** The defaults of a struct by field. They are found by the property signatures that the struct was derived from. */

@@ -1,8 +1,8 @@
 /** Codecs of values without parts. */
-import type * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
 import { CodecError, type Reader, type Writer } from "../bytes.js"
 import { constantOf, type Leaf } from "../description/shape.js"
+import type * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import * as dynamic from "./dynamicCodec.js"
 import { mismatchOf } from "./hints.js"
 import type { Node } from "./node.js"

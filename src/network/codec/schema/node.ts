@@ -1,7 +1,7 @@
 /** What the compiler of Schemas makes of each node of the AST. */
-import type * as AST from "effect/SchemaAST"
 import type { Reader, Writer } from "../bytes.js"
 import type { Described } from "../description/shape.js"
+import type * as AST from "../tree/SchemaAST.js"
 
 /**
  * A codec without its type. `isEmpty` says whether some value takes no bytes. A list of such values is padded, so that

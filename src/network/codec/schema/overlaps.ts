@@ -4,12 +4,12 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
+import * as Result from "effect/Result"
 import { maxDepth, Writer } from "../bytes.js"
+import * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import * as dynamic from "./dynamicCodec.js"
 import { constructorOf } from "./effectTypes.js"
 import { fieldIn, hasField } from "./fields.js"
@@ -105,7 +105,7 @@ class LossCount {
       case "Union":
         return Math.min(...ast.types.map((member) => this.of(member, value)))
       case "TypeLiteral":
-        if (!Predicate.isRecord(value)) return isEmpty(ast) && Predicate.isNotNullable(value) ? 1 : Infinity
+        if (!Predicate.isObject(value)) return isEmpty(ast) && Predicate.isNotNullish(value) ? 1 : Infinity
         return this.fields(ast, value) + (isPlain(value) ? 0 : classLoss)
       case "TupleType":
         return Array.isArray(value) ? this.items(ast, value) : Infinity
@@ -157,7 +157,7 @@ class LossCount {
 
   private declared(ast: AST.Declaration, value: unknown): number {
     const struct = structOf(ast)
-    if (struct !== undefined && Predicate.isRecord(value)) {
+    if (struct !== undefined && Predicate.isObject(value)) {
       const name = Option.getOrUndefined(AST.getIdentifierAnnotation(ast))
       const isOwn = Predicate.hasProperty(value.constructor, "identifier") && value.constructor.identifier === name
       return this.fields(struct, value) + (isOwn ? 0 : classLoss)
@@ -166,7 +166,7 @@ class LossCount {
     if (first === undefined) return 0
     if (constructorOf(ast) === "Data") return Math.floor(this.of(first, value))
     if (Option.isOption(value)) return Option.isSome(value) ? this.of(first, value.value) : 0
-    if (Either.isEither(value)) return this.of(Either.isRight(value) ? first : second ?? first, Either.merge(value))
+    if (Result.isResult(value)) return this.of(Result.isSuccess(value) ? first : second ?? first, Result.merge(value))
     if (!Predicate.isIterable(value)) return 0
     return sum(
       value,
@@ -180,7 +180,7 @@ const sum = (all: Iterable<unknown>, f: (one: unknown, i: number) => number): nu
 
 const isPlain = (value: object): boolean => [Object.prototype, null].includes(Object.getPrototypeOf(value))
 
-const isData = (value: unknown): boolean => Either.isRight(Either.try(() => dynamic.encode(value, new Writer())))
+const isData = (value: unknown): boolean => Result.isSuccess(Result.try(() => dynamic.encode(value, new Writer())))
 
 const guards = new WeakMap<AST.AST, (value: unknown) => boolean>()
 

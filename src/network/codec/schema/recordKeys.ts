@@ -5,9 +5,9 @@
  * @internal
  */
 import * as Option from "effect/Option"
-import * as AST from "effect/SchemaAST"
 import { isOwnFilter } from "../description/ownFilters.js"
 import { type Rule, ruleOf } from "../description/shape.js"
+import * as AST from "../tree/SchemaAST.js"
 import { rewriting } from "./variants.js"
 
 /** The test of a filter, as far as its description gives it. That of a pattern lacks its flags. */

@@ -3,14 +3,13 @@
  * a bitmap of the optional ones, a union as an index and the member, and a literal as nothing. A recursive part refers
  * to a box that is filled when its node is complete.
  */
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
-import * as Sides from "../../../edition/Sides.js"
+import * as Result from "effect/Result"
 import { CodecError, type Writer } from "../bytes.js"
 import { branded, type Described, nameOf, ruleOf } from "../description/shape.js"
 import { OmittingWriter } from "../OmittingWriter.js"
+import * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import * as declared from "./declaredCodec.js"
 import * as dynamic from "./dynamicCodec.js"
 import { fieldIn, hasField } from "./fields.js"
@@ -347,7 +346,7 @@ const compileClass = (ast: AST.Transformation, to: AST.Declaration, go: Compile)
     encode: fields.encode,
     decode: (reader) => {
       const made = found.make(fields.decode(reader))
-      return Either.isEither(made) && Either.isRight(made) ? Sides.right(made) : reader.fail(notA(to))
+      return Result.isResult(made) && Result.isSuccess(made) ? made.success : reader.fail(notA(to))
     },
     isEmpty: fields.isEmpty,
     shape: fields.shape.kind === "struct" ? { ...fields.shape, class: nameOf(to) } : fields.shape
@@ -372,7 +371,7 @@ const compileTypeSide = (ast: AST.Declaration, go: Compile): Node | undefined =>
       const { breaches } = reader
       const properties = fields.decode(reader)
       const made = reader.breaches === breaches ? make(properties) : makeUnchecked(properties)
-      return Either.isEither(made) && Either.isRight(made) ? Sides.right(made) : reader.fail(notA(ast))
+      return Result.isResult(made) && Result.isSuccess(made) ? made.success : reader.fail(notA(ast))
     },
     isEmpty: fields.isEmpty,
     shape: fields.shape.kind === "struct" ? { ...fields.shape, class: nameOf(ast) } : { kind: "suspended", of: fields }

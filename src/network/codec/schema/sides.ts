@@ -4,8 +4,8 @@
  * or container keeps the Schemas of its parts.
  */
 import * as Option from "effect/Option"
-import * as AST from "effect/SchemaAST"
 import { EncodingId, nameOf } from "../description/shape.js"
+import * as AST from "../tree/SchemaAST.js"
 import { isEffectType } from "./effectTypes.js"
 
 const bareParts = new WeakMap<AST.Annotations, AST.Suspend>()

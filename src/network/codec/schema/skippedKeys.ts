@@ -3,16 +3,16 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
-import * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
+import * as Result from "effect/Result"
 import { Writer } from "../bytes.js"
+import * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import { choosesByFilter, isFiltered, keepingKeys } from "./recordKeys.js"
 import { rewriting } from "./variants.js"
 
 const isContainer = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  Array.isArray(value) || (Predicate.isRecord(value) && Object.getPrototypeOf(value) === Object.prototype)
+  Array.isArray(value) || (Predicate.isObject(value) && Object.getPrototypeOf(value) === Object.prototype)
 
 /** True if `whole` has all keys of `part`, at any depth. */
 const hasKeysOf = (whole: unknown, part: unknown): boolean =>
@@ -30,11 +30,11 @@ export const refusingLostKeys = rewriting((ast) => {
     const [decode, encode] = [Schemas.decoderOf(struct), Schemas.encoderOf(struct)]
     const refuse = Schemas.decoderOf(new AST.Literal(null))
     const isWhole = (decoded: unknown, stored: unknown) =>
-      hasKeysOf(Either.getOrElse(encode(decoded), () => decoded), stored)
+      hasKeysOf(Result.getOrElse(encode(decoded), () => decoded), stored)
     return (stored, options) =>
-      Either.flatMap(
+      Result.flatMap(
         decode(stored, options),
-        (decoded) => isWhole(decoded, stored) ? Either.right(decoded) : refuse(stored)
+        (decoded) => isWhole(decoded, stored) ? Result.succeed(decoded) : refuse(stored)
       )
   }
   return new AST.Declaration([ast], decoder, Schemas.encoderOf)
@@ -47,7 +47,7 @@ export class SkipWatcher extends Writer {
 
 const roundTripOf = (ast: AST.AST): (value: unknown) => unknown => {
   const [encode, decode] = [Schemas.encoderOf(ast), Schemas.decoderOf(ast)]
-  return (value) => Either.getOrUndefined(Either.flatMap(encode(value), (encoded) => decode(encoded)))
+  return (value) => Result.getOrUndefined(Result.flatMap(encode(value), (encoded) => decode(encoded)))
 }
 
 /** Returns a function that tells whether such a refusal costs a struct a key, or a field that the refusing signature would keep. */
@@ -75,7 +75,7 @@ export const skipsIn = (root: AST.AST): (value: unknown) => boolean => {
     return new AST.Declaration([ast], Schemas.decoderOf, (struct) => {
       const encode = Schemas.encoderOf(struct)
       return (value, options) => {
-        hasSkipped ||= Predicate.isRecord(value) && skips(value)
+        hasSkipped ||= Predicate.isObject(value) && skips(value)
         return encode(value, options)
       }
     })
@@ -84,7 +84,7 @@ export const skipsIn = (root: AST.AST): (value: unknown) => boolean => {
   const encode = Schemas.encoderOf(watching)
   return (value) => {
     hasSkipped = false
-    Either.try(() => encode(value))
+    Result.try(() => encode(value))
     return hasSkipped
   }
 }

@@ -1,7 +1,7 @@
 /** The parts of a Schema that describe one stored value, on both sides of its transformations. See `../description/detail.ts`. */
 import * as Option from "effect/Option"
-import * as AST from "effect/SchemaAST"
 import { brandsIn, type Described, isContainer, nameOf, type Rule, ruleOf, type Shape } from "../description/shape.js"
+import * as AST from "../tree/SchemaAST.js"
 import { partsOf as childrenOf } from "./defaults.js"
 import { schemaOf } from "./effectTypes.js"
 import { isStruct, isTypeOf, partsOf, unfolded } from "./sides.js"

@@ -1,9 +1,8 @@
 /** Values that are written as their Schema encodes them. */
-import * as Either from "effect/Either"
-import type * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
-import * as Sides from "../../../edition/Sides.js"
+import * as Result from "effect/Result"
 import { CodecError } from "../bytes.js"
+import type * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import { ordered } from "./copyOrder.js"
 import * as declared from "./declaredCodec.js"
 import { foreignClassOf, schemaOf } from "./effectTypes.js"
@@ -43,13 +42,13 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
     encode: (value, writer) => {
       if (writer instanceof SkipWatcher) writer.hasSkipped ||= (skips ??= skipsIn(losslessWithKeys(ast)))(value)
       const { encode, encodeAny } = parsers(go.isStored)
-      const encoded = Either.orElse(encode(value), (issue) => go.isStored ? encodeAny(value) : Either.left(issue))
-      if (Either.isLeft(encoded)) {
-        const issue = Sides.left(encoded)
+      const encoded = Result.orElse(encode(value), (issue) => go.isStored ? encodeAny(value) : Result.fail(issue))
+      if (Result.isFailure(encoded)) {
+        const issue = encoded.failure
         throw new CodecError({ reason: typeof issue === "string" ? issue : notA(ast), offset: -1 })
       }
       try {
-        inner.encode(Sides.right(encoded), writer)
+        inner.encode(encoded.success, writer)
       } catch (error) {
         throw withoutHint(error)
       }
@@ -63,11 +62,11 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
       }
       const { decode, decodeAny } = parsers(reader.breaches !== undefined)
       const decoded = decode(encoded)
-      if (Either.isRight(decoded)) return Sides.right(decoded)
-      const issue = Sides.left(decoded)
+      if (Result.isSuccess(decoded)) return decoded.success
+      const issue = decoded.failure
       if (typeof issue === "string") return reader.fail(issue)
       reader.breach(notA(ast))
-      return Either.getOrElse(decodeAny(encoded), () => reader.fail(notA(ast)))
+      return Result.getOrElse(decodeAny(encoded), () => reader.fail(notA(ast)))
     },
     isEmpty: inner.isEmpty,
     shape: {
@@ -79,7 +78,7 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
 }
 
 /** An issue that is a text says why a value has no encoding, or cannot be read. */
-type Parse = (value: unknown) => Either.Either<unknown, unknown>
+type Parse = (value: unknown) => Result.Result<unknown, unknown>
 
 const parsersOf = (ast: AST.AST, go: Compile, keepsKeys: boolean) => {
   const encoder = (of: AST.AST): Parse => Schemas.encoderOf(keepsKeys ? keepingKeys(of) : of)
@@ -105,7 +104,7 @@ const withFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse, go: Compil
 const withoutFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse): Parse => {
   let parse: Parse | undefined
   return (value) =>
-    Either.flatMap(Either.try(() => (parse ??= parserOf(preserving(unfiltered(ast))))(value)), (parsed) => parsed)
+    Result.flatMap(Result.try(() => (parse ??= parserOf(preserving(unfiltered(ast))))(value)), (parsed) => parsed)
 }
 
 /** A declaration with a codec. The result of its encoding need not be plain data. */

@@ -3,9 +3,8 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
-import * as AST from "effect/SchemaAST"
-import * as Sides from "../../../edition/Sides.js"
+import * as Result from "effect/Result"
+import * as AST from "../tree/SchemaAST.js"
 import { partsOf } from "./defaults.js"
 
 /** A recursive Schema may make new parts without end. */
@@ -39,12 +38,12 @@ export const instanceMakerOf = (ast: AST.Declaration, fields: AST.AST): (propert
   let mayDropKeys: boolean | undefined // a class that contains itself is incomplete now
   return (properties) => {
     const made: unknown = make(properties, AST.defaultParseOption, ast)
-    if (!(mayDropKeys ??= hasRecord(fields)) || !Either.isEither(made) || Either.isLeft(made)) return made
-    const instance: object = Object(Sides.right(made))
+    if (!(mayDropKeys ??= hasRecord(fields)) || !Result.isResult(made) || Result.isFailure(made)) return made
+    const instance: object = Object(made.success)
     if (Object.isFrozen(instance)) {
       // the first option is that of Effect 3, and the second that of Effect 4
       const options = { disableValidation: true, disableChecks: true }
-      return Either.right(Reflect.construct(instance.constructor, [properties, options]))
+      return Result.succeed(Reflect.construct(instance.constructor, [properties, options]))
     }
     for (const [name, value] of Object.entries(Object(properties))) {
       if (typeof value === "object" && Object.hasOwn(instance, name)) Reflect.set(instance, name, value)

@@ -4,9 +4,9 @@
  */
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
 import { CodecError } from "../bytes.js"
+import * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import { isBytes } from "./declaredCodec.js"
 import { partsOf } from "./defaults.js"
 import { mismatchOf } from "./hints.js"
@@ -169,7 +169,7 @@ export const quickGuardOf = (ast: AST.AST): Guard | undefined => {
       if (indexSignatures.length > 0 || fields.length === 0) return undefined
       const guards = quickGuardsOf(fields.map(({ type }) => type))
       return guards && ((value) => {
-        if (!Predicate.isRecord(value)) return false
+        if (!Predicate.isObject(value)) return false
         for (let i = 0; i < fields.length; i++) {
           const { isOptional, name } = fields[i]!
           if (!(Object.hasOwn(value, name) ? guards[i]!(value[name]) : isOptional)) return false

@@ -3,9 +3,9 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
-import * as AST from "effect/SchemaAST"
-import * as Schemas from "../../../edition/Schemas.js"
+import * as Result from "effect/Result"
+import * as AST from "../tree/SchemaAST.js"
+import * as Schemas from "../tree/Schemas.js"
 import { isOverlapping, lossesOf } from "./overlaps.js"
 
 type Rewrite = (ast: AST.AST) => AST.AST
@@ -84,7 +84,7 @@ export const byLoss = (mayLose: boolean, relaxed?: Rewrite): Rewrite =>
         const from = (least: number): ReturnType<Schemas.Parse> => {
           const parsed = among(losses.flatMap((loss, i) => loss === least ? [i] : []))(value, options)
           const rest = losses.filter((loss) => loss > least)
-          return rest.length === 0 || !mayLose ? parsed : Either.orElse(parsed, () => from(Math.min(...rest)))
+          return rest.length === 0 || !mayLose ? parsed : Result.orElse(parsed, () => from(Math.min(...rest)))
         }
         return from(Math.min(...losses))
       }

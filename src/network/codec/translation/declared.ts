@@ -2,7 +2,7 @@
  * Codecs and descriptions that have the `removed` and `renamed` of their release. A description has them in `declares`,
  * so a release that goes back finds a renamed field. They are no part of its fingerprint.
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { sideOf } from "../description/composition.js"
 import { describeSide, type Description, readSide } from "../description/description.js"
 import type { Codec } from "../types.js"
@@ -35,8 +35,8 @@ export const describeEdited = (side: EditedSide): Description & { readonly decla
   side.edits === undefined ? describeSide(side) : { ...describeSide(side), declares: side.edits }
 
 /** Returns the side of a stored description, or what is wrong with it. */
-export const readEdited = (stored: Description | string): Either.Either<EditedSide, string> =>
-  Either.map(readSide(stored), (side) => {
+export const readEdited = (stored: Description | string): Result.Result<EditedSide, string> =>
+  Result.map(readSide(stored), (side) => {
     if (typeof stored === "string" && !stored.includes(`"declares"`)) return side
     // `readSide` has parsed it
     const json = (typeof stored === "string" ? JSON.parse(stored.replace(/^\uFEFF/, "")) : stored) as {

@@ -1,8 +1,8 @@
 /** Refinements: a value that the written type allowed is refused if it violates a rule of the reader. */
-import { hasInvalidDates } from "../../../edition/Schemas.js"
 import { bytesOf, CodecError, Reader } from "../bytes.js"
 import type { Described, Rule } from "../description/shape.js"
 import { bare, isImplied, isOtherMeaning, say } from "../description/typeNames.js"
+import { hasInvalidDates } from "../tree/Schemas.js"
 import { Refusal, refusing, type Relate, type Relation, type Run } from "./relation.js"
 
 export const relateRefined = (out: Relation, w: Described, r: Described, go: Relate): void => {

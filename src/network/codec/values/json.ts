@@ -1,5 +1,5 @@
 /** Encoded values as JSON that people read and write, for code that has only their description. */
-import { isRecord } from "effect/Predicate"
+import * as Predicate from "effect/Predicate"
 import { isDeepStrictEqual } from "node:util"
 import { Reader, Writer } from "../bytes.js"
 import { constantOf, type Described, isComposed, type Struct, valueOf } from "../description/shape.js"
@@ -131,7 +131,7 @@ const put = (node: Described, value: unknown, writer: Writer, path: string): voi
     writer.varint(list().length)
     list().forEach((item, i) => f(item, `${path}[${i}]`, i))
   }
-  const record = () => isRecord(value) ? value : refuse()
+  const record = () => Predicate.isObject(value) ? value : refuse()
   const variant = (flag: boolean, tag: string, name?: string, of?: Described): void => {
     if (record()["_tag"] !== tag || Object.keys(record()).some((key) => key !== "_tag" && key !== name)) refuse()
     writer.boolean(flag)

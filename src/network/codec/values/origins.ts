@@ -36,11 +36,11 @@ const partsIn = ({ parts, shape }: Tree, value: unknown): ReadonlyArray<unknown>
       return isOrdered(shape.by, elementsOf(value)) ? [elementsOf(value)] : undefined
     case "option":
     case "either":
-      return Predicate.isRecord(value) ? parts.map(() => value["value"] ?? value["right"] ?? value["left"]) : undefined
+      return Predicate.isObject(value) ? parts.map(() => value["value"] ?? value["right"] ?? value["left"]) : undefined
     case "map":
       return elementsOf(value)?.flat()
     case "struct":
-      return shape.entries !== undefined && Predicate.isRecord(value)
+      return shape.entries !== undefined && Predicate.isObject(value)
         ? Object.entries(value).filter(([key]) => !shape.fields.some(({ name }) => name === key)).flat()
         : undefined
     default:

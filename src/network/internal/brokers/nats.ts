@@ -13,8 +13,10 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { createHash, randomBytes } from "node:crypto"
-import { makeStopwatch } from "../../../edition/time/Durations.js"
-import { shielded } from "../../../edition/Waits.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import { shielded } from "../../../fibers/Waits.js"
+import { makeStopwatch } from "../../../time/Durations.js"
 import { BrokerError } from "../../NetworkError.js"
 import { tlsProblem } from "../tls.js"
 import type { Identified, NatsOptions, NetworkService } from "../types.js"
@@ -133,7 +135,7 @@ export const makeNats = (
           packets.reset()
           leave()
           leave = move()
-          return Effect.logWarning(`network: lost the connection to the NATS server ${status.server}; reconnecting`)
+          return ObservedLog.warning(`network: lost the connection to the NATS server ${status.server}; reconnecting`)
         }
         case "reconnect": {
           isConnected = true
@@ -153,7 +155,7 @@ export const makeNats = (
         return onStatus(value)
       }
     )
-    yield* Effect.forkScoped(Effect.forever(watch))
+    yield* Microtask.forkScoped(Microtask.forever(watch))
     return yield* makeBrokered(options, packets, addressOf)
   })
 
@@ -197,7 +199,7 @@ const makeWarning = Effect.map(makeStopwatch, (now) => {
   return ({ message, name }: Error): Effect.Effect<void> => {
     if (now() - (warnedAt.get(name) ?? -Infinity) < warningMillis) return Effect.void
     warnedAt.set(name, now())
-    return Effect.logWarning(`network: the NATS server reports: ${message}`)
+    return ObservedLog.warning(`network: the NATS server reports: ${message}`)
   }
 })
 
@@ -231,5 +233,5 @@ const close = (connection: NatsConnection): Effect.Effect<void> =>
   Effect.promise(() => connection.flush().catch(() => {})).pipe(
     Effect.timeoutOption("1 second"),
     shielded,
-    Effect.zipRight(Effect.promise(() => connection.close()))
+    Effect.andThen(Effect.promise(() => connection.close()))
   )

@@ -1,22 +1,23 @@
 /** Links through the notifications of a PostgreSQL server. */
 import type { PgClient } from "@effect/sql-pg/PgClient"
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
-import * as Sides from "../../../edition/Sides.js"
-import * as Durations from "../../../edition/time/Durations.js"
-import { shielded } from "../../../edition/Waits.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import { shielded } from "../../../fibers/Waits.js"
 import { driverOf, sharing } from "../../../postgres/driver.js"
 import { listenerOf } from "../../../postgres/listen.js"
 import { Runner } from "../../../postgres/runner.js"
 import { sessionsOf } from "../../../postgres/sessions.js"
 import { codeOf, isTlsMistake, reasonOf } from "../../../postgres/sql.js"
 import { awaitDatabase } from "../../../postgres/start.js"
+import * as Durations from "../../../time/Durations.js"
 import { BrokerError } from "../../NetworkError.js"
 import type { BrokerOptions, Identified, NetworkService } from "../types.js"
 import { checkOptions, makeBrokered } from "./network.js"
@@ -81,8 +82,8 @@ const connect = (client: PgClient & SqlClient, server: string, lostMillis: numbe
       awaitDatabase(driverOf(client), startMillis),
       (error) => new BrokerError({ server, ...problemOf(error) })
     )
-    if (Either.isLeft(found)) yield* Effect.logWarning(`network: ${sharing(Sides.left(found))}`)
-    const driver = Either.getOrUndefined(found)
+    if (Result.isFailure(found)) yield* ObservedLog.warning(`network: ${sharing(found.failure)}`)
+    const driver = Result.getOrUndefined(found)
     const others = driver?.budget?.common.sessions ?? (yield* sessionsOf(client, driver))
     // a node sends on the connection that listens, where no slow statement delays the packets
     const { run } = new Runner(driver?.budget?.listener.sessions ?? others, lostMillis)
@@ -101,7 +102,7 @@ export const makePostgres = (
     const { listen, run, runElsewhere } = yield* connect(client, server, lostMillis)
     const now = yield* Durations.makeStopwatch
     const started = yield* Deferred.make<void, BrokerError>()
-    const due = Effect.unsafeMakeLatch()
+    const due = new Microtask.Latch()
     let waiting: Array<readonly [channel: string, payload: string]> = []
     const address = addressOf(options.cluster, options.node)
     let heard = -Infinity
@@ -114,8 +115,8 @@ export const makePostgres = (
       const isNew = detail !== problem
       problem = detail
       // only a person can change this, so the start does not wait
-      if (reason !== "unreachable") Deferred.unsafeDone(started, new BrokerError({ server, reason, detail }))
-      return isNew ? Effect.logWarning(`network: cannot use PostgreSQL at ${server}: ${detail}`) : Effect.void
+      if (reason !== "unreachable") Deferred.doneUnsafe(started, new BrokerError({ server, reason, detail }))
+      return isNew ? ObservedLog.warning(`network: cannot use PostgreSQL at ${server}: ${detail}`) : Effect.void
     }
 
     const packets = new Packets({
@@ -123,7 +124,7 @@ export const makePostgres = (
       maxBytes: () => isConnected ? packetBytes : 0,
       post: (to, packet) => {
         waiting.push([to, Buffer.from(packet.buffer, packet.byteOffset, packet.length).toString("base64")])
-        due.unsafeOpen()
+        due.openUnsafe()
       }
     })
 
@@ -134,7 +135,7 @@ export const makePostgres = (
       if (missingTests > 0) missingTests--
       if (missingTests > 0) return
       isConnected = true
-      Deferred.unsafeDone(started, Effect.void)
+      Deferred.doneUnsafe(started, Effect.void)
     }
     const tell = (all: typeof waiting) =>
       run(notify, all.map(([channel]) => channel), all.map(([, payload]) => payload))
@@ -147,7 +148,7 @@ export const makePostgres = (
       }
     }).pipe(Effect.ignore)
 
-    const hearing = Effect.catchAll(listen(address, hear), failed)
+    const hearing = Effect.catch(listen(address, hear), failed)
     /** The silence before a test. It exceeds the pause between the heartbeats of peers. A node without any is in no hurry. */
     const quietMillis = () => packets.links.size > 0 ? lostMillis / 5 : lostMillis * 2 / 3
     const untilTest = () => isConnected ? heard + quietMillis() - now() : 0
@@ -159,21 +160,23 @@ export const makePostgres = (
         yield* (missingTests > 0 ? runElsewhere : run)(notify, [address], [test])
         yield* Durations.sleep(missingTests > 0 ? startTestMillis : testMillis)
       } while (now() - heard < lostMillis)
-    }).pipe(Effect.catchAll(failed))
+    }).pipe(Effect.catch(failed))
     const listening = Effect.gen(function*() {
       yield* Effect.raceFirst(hearing, testing)
-      if (isConnected) yield* Effect.logWarning(`network: lost the connection to PostgreSQL at ${server}; reconnecting`)
+      if (isConnected) {
+        yield* ObservedLog.warning(`network: lost the connection to PostgreSQL at ${server}; reconnecting`)
+      }
       isConnected = false
       if (missingTests > 0) missingTests = startTests
       packets.reset()
       waiting = []
       yield* Durations.sleep(retryMillis)
     })
-    yield* Effect.forkScoped(Effect.forever(listening))
-    yield* Effect.forkScoped(Effect.forever(sending))
-    yield* Effect.timeoutFail(Deferred.await(started), {
+    yield* Microtask.forkScoped(Microtask.forever(listening))
+    yield* Microtask.forkScoped(Microtask.forever(sending))
+    yield* Effect.timeoutOrElse(Microtask.awaitDeferred(started), {
       duration: startMillis,
-      onTimeout: () => new BrokerError({ server, reason: "unreachable", detail: problem ?? pooled })
+      orElse: () => Effect.fail(new BrokerError({ server, reason: "unreachable", detail: problem ?? pooled }))
     })
     // the last packets tell the peers that this node leaves
     yield* Effect.addFinalizer(() =>

@@ -1,7 +1,8 @@
 /** The counters of a network, and its log, with one line for each peer and reason. */
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Runtime from "effect/Runtime"
-import { makeStopwatch } from "../../../edition/time/Durations.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import { makeStopwatch } from "../../../time/Durations.js"
 import type { DropReason, NetworkStats } from "../types.js"
 
 /** Maximum number of peers in the log. Unknown peers must not fill the memory. */
@@ -26,7 +27,7 @@ export class Ledger {
   /** For each channel without an endpoint, when its first message arrived. */
   private readonly unknownSince = new Map<string, number>()
 
-  constructor(private readonly runtime: Runtime.Runtime<never>, private readonly now: () => number) {}
+  constructor(private readonly runtime: Context.Context<never>, private readonly now: () => number) {}
 
   drop(reason: DropReason): void {
     this.dropped[reason] = (this.dropped[reason] ?? 0) + 1
@@ -85,7 +86,7 @@ export class Ledger {
   private log(key: string, text: string, annotations: Record<string, string>): void {
     if (this.logged.has(key) || this.logged.size >= maxLogged) return
     this.logged.add(key)
-    Runtime.runFork(this.runtime)(Effect.logWarning(`network: ${text}`).pipe(Effect.annotateLogs(annotations)))
+    Effect.runForkWith(this.runtime)(ObservedLog.warning(`network: ${text}`).pipe(Effect.annotateLogs(annotations)))
   }
 
   snapshot(): NetworkStats {
@@ -95,7 +96,7 @@ export class Ledger {
 }
 
 export const make: Effect.Effect<Ledger> = Effect.zipWith(
-  Effect.runtime<never>(),
+  Effect.context<never>(),
   makeStopwatch,
   (runtime, now) => new Ledger(runtime, now)
 )

@@ -3,9 +3,8 @@
  * declaration of a codec of `Codec.fromSchema`, or of one with a `format`, is its description
  * (`SchemaChange.describe`). Other codecs have their own declaration or none.
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { createHash } from "node:crypto"
-import * as Sides from "../../../edition/Sides.js"
 import type { Reader } from "../../Bytes.js"
 import { CodecError } from "../../Bytes.js"
 import type { Codec } from "../../Codec.js"
@@ -103,10 +102,10 @@ const mostLooks = 150_000
 const translate = <A>(codec: Codec<A>, told: string): Read<A> => {
   try {
     const description = readDescription(told, mostLooks)
-    if (Either.isLeft(description)) {
-      fail(`the description of the sender's Schema cannot be read: ${Sides.left(description)}`)
+    if (Result.isFailure(description)) {
+      fail(`the description of the sender's Schema cannot be read: ${description.failure}`)
     }
-    return Either.getOrElse(SchemaChange.decoder(told, codec), ({ differences }) => fail(sayAll(differences)))
+    return Result.getOrElse(SchemaChange.decoder(told, codec), ({ differences }) => fail(sayAll(differences)))
   } catch (error) {
     // the text is not a description, or its nesting exceeds the stack
     throw error instanceof CodecError ? error : new CodecError({ reason: String(error), offset: -1 })

@@ -2,11 +2,11 @@
  * Tasks sorted by due time. One fiber runs them on the Clock, so virtual time drives them too. Tasks with equal times
  * run in the order of insertion.
  */
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Heap } from "../../../core/Heap.js"
-import { makeStopwatch } from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import { makeStopwatch } from "../../../time/Durations.js"
 
 interface Entry {
   readonly due: number
@@ -38,15 +38,15 @@ export const make = (capacity: number): Effect.Effect<DelayQueue, never, Scope.S
     })
     /** Waits until an earlier task arrives. The check and the registration are one step, so no wake-up is missed. */
     const changed = (until: number | undefined) =>
-      Effect.async<void>((resume) => {
+      Microtask.callback<void>((resume) => {
         if (heap.peek()?.due !== until) return resume(Effect.void)
         wake = () => resume(Effect.void)
       })
     const turn = Effect.flatMap(runDue, (due) =>
       due === undefined
         ? changed(due)
-        : Effect.race(Clock.sleep(Math.max(0, due - now())), changed(due)))
-    yield* Effect.forkScoped(Effect.forever(turn))
+        : Effect.race(Effect.sleep(Math.max(0, due - now())), changed(due)))
+    yield* Microtask.forkScoped(Microtask.forever(turn))
 
     return {
       now,

@@ -4,6 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { NetworkService } from "../types.js"
 
 /** A network connects without an endpoint if none joins in this time. */
@@ -22,7 +23,7 @@ export const beforeJoining = <A, E, R>(
 export class Admission {
   /** Once set, it stays. */
   isGranted = false
-  private readonly latch = Effect.unsafeMakeLatch()
+  private readonly latch = new Microtask.Latch()
   readonly granted: Effect.Effect<void> = this.latch.await
   private holders = 0
   /** The endpoints that may be about to join. */
@@ -46,7 +47,7 @@ export class Admission {
       this.holders++
       const end = Effect.sync(() => this.review(() => this.holders--))
       if (admitted === undefined) return end
-      return Effect.asVoid(Effect.forkScoped(Effect.ensuring(Effect.interruptible(admitted), end)))
+      return Effect.asVoid(Microtask.forkScoped(Effect.ensuring(Effect.interruptible(admitted), end)))
     })
   }
 
@@ -54,6 +55,6 @@ export class Admission {
     change()
     if (this.holders > 0 || (!this.hasJoined && this.expected > 0)) return
     this.isGranted = true
-    this.latch.unsafeOpen()
+    this.latch.openUnsafe()
   }
 }

@@ -8,10 +8,11 @@ import { mkdir, open, readFile, rename } from "node:fs/promises"
 import { dirname } from "node:path"
 import process from "node:process"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { type AddressBook, PeerAddress } from "./addressBook.js"
 
-const Entries = Schema.parseJson(
-  Schema.Record({ key: Schema.String, value: Schema.Array(PeerAddress) }),
+const Entries = Schema.fromJsonString(
+  Schema.Record(Schema.String, Schema.Array(PeerAddress)),
   { space: 2 }
 )
 
@@ -21,16 +22,16 @@ const Entries = Schema.parseJson(
  */
 export const read = (file: string): Effect.Effect<ReturnType<AddressBook["entries"]>> =>
   Effect.tryPromise({ try: () => readFile(file, "utf8"), catch: (cause) => cause }).pipe(
-    Effect.flatMap(Schema.decode(Entries)),
+    Effect.flatMap(Schema.decodeEffect(Entries)),
     Effect.map((entries) =>
       Object.entries(entries).filter((entry): entry is [NodeId, typeof entry[1]] => isNodeId(entry[0]))
     ),
-    Effect.catchAll((cause) => {
+    Effect.catch((cause) => {
       // ENOTDIR: a part of the path is a file. The storage refuses that with its own message
       return cause instanceof Error && "code" in cause && (cause.code === "ENOENT" || cause.code === "ENOTDIR")
         ? Effect.succeed([])
         : Effect.as(
-          Effect.logWarning(
+          ObservedLog.warning(
             `network: ${file} cannot be read, and the addresses in it are learned again: ${firstLine(cause)}`
           ),
           []
@@ -57,11 +58,11 @@ const replace = async (file: string, text: string): Promise<void> => {
 }
 
 export const write = (file: string, book: AddressBook): Effect.Effect<void> =>
-  Effect.suspend(() => Schema.encode(Entries)(Object.fromEntries(book.entries()))).pipe(
+  Effect.suspend(() => Schema.encodeEffect(Entries)(Object.fromEntries(book.entries()))).pipe(
     Effect.flatMap((text) => Effect.tryPromise(() => replace(file, `${text}\n`))),
     Effect.uninterruptible,
-    Effect.catchAll((error) =>
-      Effect.logWarning(
+    Effect.catch((error) =>
+      ObservedLog.warning(
         `network: ${file} cannot be written, so the addresses are lost at the next start: ${String(error)}`
       )
     )

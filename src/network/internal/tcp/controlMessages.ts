@@ -20,17 +20,17 @@ export const controlChannel = "\0network"
 /** The number of heartbeats within the time after which a silent connection is closed. */
 export const beats = 3
 
-const ControlMessage = Schema.parseJson(Schema.Struct({
+const ControlMessage = Schema.fromJsonString(Schema.Struct({
   /** The milliseconds between two heartbeats. */
-  beatMillis: Schema.Positive,
+  beatMillis: Schema.Number.check(Schema.isGreaterThan(0, { identifier: "Positive" })),
   /** Contains the sender's own address. */
-  nodes: Schema.Record({ key: Schema.String, value: PeerAddress }),
+  nodes: Schema.Record(Schema.String, PeerAddress),
   /** The sender closes its network. */
   isLeaving: Schema.optional(Schema.Boolean),
   /** The sender's `equalLimits` on a channel. They are text, because JSON has no infinity. */
   limits: Schema.optional(Schema.Struct({
     channel: Schema.String,
-    values: Schema.Record({ key: Schema.String, value: Schema.String })
+    values: Schema.Record(Schema.String, Schema.String)
   }))
 }))
 export type ControlMessage = typeof ControlMessage.Type

@@ -9,8 +9,11 @@
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { NodeId } from "../../../core/NodeId.js"
-import { makeStopwatch, sleep } from "../../../edition/time/Durations.js"
-import { cancellable } from "../../../edition/Waits.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import { cancellable } from "../../../fibers/Waits.js"
+import * as OldSchedule from "../../../old/Schedule.js"
+import { makeStopwatch, sleep } from "../../../time/Durations.js"
 import type { Address } from "../../TcpOptions.js"
 import { declarationOf } from "../channels/declarations.js"
 import { converse, type Link } from "./connection.js"
@@ -19,10 +22,10 @@ import * as Handshake from "./handshake.js"
 import { Outbound } from "./outbound.js"
 import type { Host } from "./wire.js"
 
-const defaultReconnect: Schedule.Schedule<unknown> = Schedule.exponential("50 millis").pipe(
-  Schedule.union(Schedule.spaced("400 millis")),
-  Schedule.jittered
-)
+const defaultReconnect: Schedule.Schedule<unknown> = Schedule.min([
+  Schedule.exponential("50 millis"),
+  Schedule.spaced("400 millis")
+]).pipe(Schedule.jittered)
 
 /**
  * A connection that ends earlier was refused after its handshake. A peer that cannot read this node's messages must not
@@ -36,7 +39,7 @@ const longestPauseMillis = 60_000
 
 export const keepDialled = (host: Host, peer: NodeId): Effect.Effect<void> =>
   Effect.gen(function*() {
-    const driver = yield* Schedule.driver(host.options.reconnect ?? defaultReconnect)
+    const driver = yield* OldSchedule.driver(host.options.reconnect ?? defaultReconnect)
     const now = yield* makeStopwatch
     let first = 0
     let lastContact = now()
@@ -53,12 +56,12 @@ export const keepDialled = (host: Host, peer: NodeId): Effect.Effect<void> =>
       else first++
       if (wasEstablished && !wasRefused) yield* driver.reset
       const extra = extraMillis(host, peer, now() - lastContact)
-      const pause = extra === 0 ? driver.next(undefined) : Effect.zipRight(sleep(extra), driver.next(undefined))
-      yield* wasRefused ? pause : Effect.raceFirst(pause, Effect.zipRight(heardOf(host, peer), driver.reset))
+      const pause = extra === 0 ? driver.next(undefined) : Effect.andThen(sleep(extra), driver.next(undefined))
+      yield* wasRefused ? pause : Effect.raceFirst(pause, Effect.andThen(heardOf(host, peer), driver.reset))
     }
   }).pipe(
-    Effect.catchAll(() =>
-      Effect.logWarning(`network: stopped connecting to ${peer}, because the schedule \`reconnect\` has ended`)
+    Effect.catch(() =>
+      ObservedLog.warning(`network: stopped connecting to ${peer}, because the schedule \`reconnect\` has ended`)
     )
   )
 
@@ -75,7 +78,7 @@ const extraMillis = ({ book, contacts, inbound }: Host, peer: NodeId, absentMill
 
 /** Ends when the peer has dialled this node. */
 const heardOf = ({ awaited }: Host, peer: NodeId): Effect.Effect<void> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     awaited.set(peer, () => resume(Effect.void))
     return Effect.sync(() => awaited.delete(peer))
   })
@@ -108,7 +111,7 @@ const dial = (host: Host, peer: NodeId, addressOf: (attempt: number) => Address)
     // the first attempt may be about to succeed
     host.awaited.set(peer, () => attempts.size > 1 && attempt())
     attempt()
-    return Effect.async<void>((done) => {
+    return Microtask.callback<void>((done) => {
       stop()
       let open = attempts.size
       if (open === 0) return done(Effect.void)

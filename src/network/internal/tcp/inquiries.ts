@@ -17,7 +17,7 @@ import type { Host } from "./wire.js"
 const invitation = "ask"
 
 const decodeQuestion = Schema.decodeSync(
-  Schema.parseJson(Schema.Struct({ channel: Schema.String, text: Schema.String }))
+  Schema.fromJsonString(Schema.Struct({ channel: Schema.String, text: Schema.String }))
 )
 
 const frameOf = (text: string) => frame(Buffer.from(text))

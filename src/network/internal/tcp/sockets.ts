@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Net from "node:net"
 import * as Tls from "node:tls"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { NetworkListenError } from "../../NetworkError.js"
 import type { Address } from "../../TcpOptions.js"
 import type { Link } from "./connection.js"
@@ -85,7 +86,7 @@ const listen = (
   host: Host,
   onSocket: (socket: Net.Socket) => void
 ): Effect.Effect<(done: () => void) => void, NetworkListenError> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     const { listen: { host: name, port }, onListen } = host.options
     const server = createServer(host, onSocket)
     server.maxConnections = host.limits.maxConnections

@@ -10,8 +10,10 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { resolve } from "node:path"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
-import { timeOfDay } from "../../../edition/Clocks.js"
-import { makeStopwatch } from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import { settlingClock } from "../../../fibers/testClock.js"
+import { makeStopwatch } from "../../../time/Durations.js"
 import { NetworkJoinError, NetworkListenError } from "../../NetworkError.js"
 import type { Address, TcpLimits, TcpOptions, TlsOptions } from "../../TcpOptions.js"
 import * as Ledger from "../channels/counters.js"
@@ -68,18 +70,18 @@ export const makeLinked = <E>(
   Effect.gen(function*() {
     const ledger = yield* Ledger.make
     const inboxes = new Map<string, Inbox>()
-    const toDial = yield* Queue.unbounded<NodeId>() // the address book limits it
-    const changes = yield* Queue.sliding<void>(1)
+    const toDial = yield* Microtask.queue<NodeId>() // the address book limits it
+    const changes = yield* Microtask.queue<void>({ capacity: 1, strategy: "sliding" })
     const uninformed: Omit<Host, "contacts" | "twins"> = {
       options,
-      process: Handshake.makeProcess(timeOfDay(yield* Effect.clock)),
+      process: Handshake.makeProcess((yield* settlingClock).currentTimeMillisUnsafe()),
       connect: wire.connect,
       hasAddresses: wire.hasAddresses,
       admission: new Admission(),
       limits: { ...defaultLimits, ...options.limits },
       ledger,
-      book: new AddressBook(() => Queue.unsafeOffer(changes, undefined)),
-      toDial: (peer) => void Queue.unsafeOffer(toDial, peer),
+      book: new AddressBook(() => Queue.offerUnsafe(changes, undefined)),
+      toDial: (peer) => void Queue.offerUnsafe(toDial, peer),
       awaited: new Map(),
       port: 0,
       tls: options.tls,
@@ -98,25 +100,27 @@ export const makeLinked = <E>(
       isClosing: false
     }
     const lost = yield* Deferred.make<string>()
-    const onLost = (detail: string): void => void Deferred.unsafeDone(lost, Effect.succeed(detail))
+    const onLost = (detail: string): void => void Deferred.doneUnsafe(lost, Effect.succeed(detail))
     const twins = new Twins(uninformed, wire.hasAddresses, yield* makeStopwatch, onLost)
     const host: Host = Object.assign(uninformed, { contacts: new Contacts(uninformed), twins })
     host.peerSchemas.meet(options.node)
     const listening = wire.listen(host, (link) => serve(host, link))
     const stopListening = yield* Effect.acquireRelease(listening, (stop) => close(host, stop))
     const dials = yield* FiberMap.make<NodeId>()
-    const disconnect = Effect.zipRight(FiberMap.clear(dials), close(host, stopListening))
-    yield* Effect.forkScoped(Effect.flatMap(Deferred.await(lost), (detail) => giveWay(host, detail, disconnect)))
+    const disconnect = Effect.andThen(FiberMap.clear(dials), close(host, stopListening))
+    yield* Microtask.forkScoped(
+      Effect.flatMap(Microtask.awaitDeferred(lost), (detail) => giveWay(host, detail, disconnect))
+    )
     // ends connections to an earlier address
     const dial = (peer: NodeId) =>
-      FiberMap.run(dials, peer, Effect.zipRight(host.admission.granted, keepDialled(host, peer)))
+      FiberMap.run(dials, peer, Effect.andThen(host.admission.granted, keepDialled(host, peer)))
     const meet = ([peer, address]: readonly [string, Address]) => {
       if (!isNodeId(peer) || peer === options.node) return Effect.void
       host.book.configure(peer, address)
       return dial(peer)
     }
     yield* Effect.forEach(Object.entries(options.peers), meet)
-    if (options.newPeers !== undefined) yield* Effect.forkScoped(Stream.runForEach(options.newPeers, meet))
+    if (options.newPeers !== undefined) yield* Microtask.forkScoped(Stream.runForEach(options.newPeers, meet))
     if (options.newTls !== undefined && options.tls !== undefined) {
       const renew = (tls: TlsOptions) =>
         Effect.try(() => {
@@ -125,22 +129,22 @@ export const makeLinked = <E>(
           host.renew(tls)
           host.tls = tls
         }).pipe(
-          Effect.catchAll(({ cause: error }) =>
-            Effect.logWarning(
+          Effect.catch(({ cause: error }) =>
+            ObservedLog.warning(
               `network: the new certificates cannot be used, so the present ones stay in use: ${error}`
             )
           )
         )
-      yield* Effect.forkScoped(Stream.runForEach(options.newTls, renew))
+      yield* Microtask.forkScoped(Stream.runForEach(options.newTls, renew))
     }
     const file = options.addressFile && resolve(options.addressFile) // the working directory may change
     if (file !== undefined && options.meetsStrangers === true) {
       host.book.restore(yield* Remembered.read(file))
       for (const [peer] of host.book.entries()) host.toDial(peer)
-      const keep = Effect.zipRight(Queue.take(changes), Remembered.write(file, host.book))
-      yield* Effect.forkScoped(Effect.forever(keep))
+      const keep = Effect.andThen(Queue.take(changes), Remembered.write(file, host.book))
+      yield* Microtask.forkScoped(Microtask.forever(keep))
     }
-    yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(toDial), dial)))
+    yield* Microtask.forkScoped(Microtask.forever(Effect.flatMap(Queue.take(toDial), dial)))
     yield* Effect.addFinalizer(() => finish(host))
     return {
       join: (joining) => join(host, joining),
@@ -158,7 +162,7 @@ export const makeLinked = <E>(
 const giveWay = (host: Host, detail: string, disconnect: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.gen(function*() {
     host.isClosing = true
-    yield* Effect.logError(`network: ${detail}`)
+    yield* ObservedLog.error(`network: ${detail}`)
     yield* disconnect
     host.displacement = detail
     for (const { options } of Array.from(host.inboxes.values())) options.onDisplaced?.(detail)
@@ -169,7 +173,7 @@ const giveWay = (host: Host, detail: string, disconnect: Effect.Effect<void>): E
  * peer's next heartbeat with a reset, which discards them.
  */
 const finish = (host: Host): Effect.Effect<void> =>
-  Effect.async<ReadonlyArray<NodeId>>((resume) => {
+  Microtask.callback<ReadonlyArray<NodeId>>((resume) => {
     host.isClosing = true
     host.contacts.leave()
     const behind: Array<NodeId> = []
@@ -184,11 +188,11 @@ const finish = (host: Host): Effect.Effect<void> =>
   }).pipe(Effect.flatMap((behind) =>
     behind.length === 0
       ? Effect.void
-      : Effect.logWarning(`network: closed before the last messages to ${behind.join(", ")} were sent`)
+      : ObservedLog.warning(`network: closed before the last messages to ${behind.join(", ")} were sent`)
   ))
 
 const close = (host: Host, stop: (done: () => void) => void): Effect.Effect<void> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     for (const inbox of host.inboxes.values()) inbox.isOpen = false
     // the listener may report its end before its connections have reported theirs
     let open = host.sockets.size + 1
@@ -280,7 +284,7 @@ const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>
       resumeAll()
     })
 
-  const joined = Effect.zipLeft(Effect.acquireRelease(acquire, leave), host.admission.join(joining.admitted))
+  const joined = Effect.tap(Effect.acquireRelease(acquire, leave), host.admission.join(joining.admitted))
   return Effect.map(joined, (inbox): Endpoint<M> => ({
     node,
     channel,

@@ -4,16 +4,16 @@
  *
  * @internal
  */
-import * as HttpBody from "@effect/platform/HttpBody"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as HttpBody from "effect/http/HttpBody"
 import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { Operation } from "../../../cluster/contract/batch.js"
 import { Outcome, shortType } from "../../../cluster/contract/batch.js"
-import type { HttpError } from "../../../edition/HttpErrors.js"
 import type { BadRequest, Forbidden, TooLarge, Unauthorized, Unavailable } from "../ClientError.js"
 import { accepted, unknown } from "./failures.js"
+import type { HttpError } from "./httpErrors.js"
 import type { Member } from "./members.js"
 
 /** The errors of a whole batch. */
@@ -29,12 +29,12 @@ type Short = string | boolean | null
 /** The second type tells a member that this client repeats an operation whose value has no room in the answer. */
 const eitherForm = `${shortType}, application/json`
 
-const decode = Schema.decodeUnknownEither(Outcome)
+const decode = Schema.decodeUnknownResult(Outcome)
 
 const results: ReadonlySet<unknown> = new Set(["Get", "Put", "Delete", "CompareAndSet"])
 
 const isDone = (outcome: unknown): outcome is Exclude<Answer, Error> =>
-  Predicate.isRecord(outcome) && results.has(outcome["_tag"])
+  Predicate.isObject(outcome) && results.has(outcome["_tag"])
 
 /** Whether this is the short result of such an operation. */
 const isShort = (outcome: unknown, tag: Asked["_tag"]): outcome is Short => {
@@ -79,7 +79,7 @@ const decoder = new TextDecoder()
 const outcomesIn = (bytes: ArrayBuffer): ReadonlyArray<unknown> => {
   try {
     const body: unknown = JSON.parse(decoder.decode(bytes))
-    return Predicate.isRecord(body) && Array.isArray(body["outcomes"]) ? body["outcomes"] : []
+    return Predicate.isObject(body) && Array.isArray(body["outcomes"]) ? body["outcomes"] : []
   } catch {
     return []
   }
@@ -89,7 +89,7 @@ const outcomesIn = (bytes: ArrayBuffer): ReadonlyArray<unknown> => {
 export const outcomeOf = (outcome: unknown, { _tag }: Asked): Done | Refusal =>
   isShort(outcome, _tag) || isDone(outcome)
     ? outcome
-    : Either.getOrElse(decode(outcome), () => unknown("Unreadable", "the outcome cannot be read"))
+    : Result.getOrElse(decode(outcome), () => unknown("Unreadable", "the outcome cannot be read"))
 
 /** Returns a result with its details if it is one of such an operation. */
 export const withTag = <Tag extends Asked["_tag"]>(

@@ -1,60 +1,41 @@
-/**
- * Suspends and resumes the callers of a batch. `Effect.async` and Effect's scheduler need some closures, a queue and two
- * promises for each of them, which took a fifth of the CPU time of a client with 256 gets in flight.
- *
- * This is the only file of the client that uses internals of Effect's fibers. `test/server/client/Resuming.test.ts` compares it
- * with `Effect.async`.
- *
- * @internal
- */
+/** Effect 4 resumes a fiber on the stack of the caller, so the callers of a batch need no internals. */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as FiberId from "effect/FiberId"
-import * as Option from "effect/Option"
-import * as Scheduler from "effect/Scheduler"
+import { dispatcherOf, hasDefaultScheduler } from "../../../fibers/resumption.js"
+
+type Answer = Effect.Effect<unknown, unknown>
 
 /** Resumes a waiting fiber through its scheduler. */
-export type Resume = (effect: Effect.Effect<unknown, unknown>) => void
+export interface Resume {
+  (effect: Answer): void
+  readonly here: (effect: Answer) => void
+}
 
 /** The parts of Effect's fiber class that this file uses in addition to the public interface. */
-export interface Caller extends Fiber.RuntimeFiber<unknown, unknown> {
-  /** Whether the fiber runs, or has messages that wait for the scheduler. */
-  readonly _running: boolean
-  /** What the fiber waits for, if it can be interrupted and was not. */
-  _asyncInterruptor: Resume | null
-  /** Runs an effect synchronously until it first waits. */
-  readonly start: Resume
-}
-
-/** Effect's internal class of program nodes. */
-const Primitive = Effect.sync(() => undefined).constructor as new(op: string) =>
-  & Effect.Effect<never>
-  & Record<"effect_instruction_i0" | "effect_instruction_i1", unknown>
-
-/** Suspends the current fiber until it is resumed or interrupted, as `Effect.async` does. */
-export const park = <A, E>(register: (resume: Resume) => void): Effect.Effect<A, E> => {
-  const async = new Primitive("Async")
-  async.effect_instruction_i0 = register
-  async.effect_instruction_i1 = FiberId.none
-  return async
-}
+export type Caller = Fiber.Fiber<unknown, unknown>
 
 /** Returns the running fiber. Call it in the function that `park` is given. */
-export const currentCaller = (): Caller => Option.getOrThrow(Fiber.getCurrentFiber()) as Caller
+export const currentCaller = (): Caller => Fiber.getCurrent()!
+
+/** Suspends the current fiber until it is resumed or interrupted, as `Effect.async` does. */
+export const park = <A, E>(register: (resume: Resume) => void): Effect.Effect<A, E> =>
+  Effect.callback<unknown, unknown>((here) => {
+    const caller = currentCaller()
+    const resume = (effect: Answer) => dispatcherOf(caller).scheduleTask(() => here(effect), 0)
+    resume.here = here
+    register(resume)
+  }) as Effect.Effect<A, E>
 
 /**
  * Runs a parked fiber until it waits again. All unusual cases are left to the scheduler: the fiber was interrupted, it
  * cannot be interrupted, or it has a scheduler of its own, such as that of a test.
  */
-export const resumeHere = (caller: Caller, resume: Resume, effect: Effect.Effect<unknown, unknown>): void => {
-  const isUsual = caller._asyncInterruptor === resume && caller._running === false &&
-    caller.currentScheduler === Scheduler.defaultScheduler
-  if (!isUsual) return resume(effect)
-  caller._asyncInterruptor = null
+export const resumeHere = (caller: Caller, resume: Resume, effect: Answer): void => {
+  if (!hasDefaultScheduler(caller)) return resume(effect)
   try {
-    caller.start(effect)
+    resume.here(effect)
   } catch (error) {
-    // an observer of the fiber has thrown: the process learns of it as it would from the scheduler
+    // an observer of the fiber has thrown: the other callers of the batch still get their answers
     void Promise.reject(error)
   }
 }

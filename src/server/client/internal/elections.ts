@@ -3,17 +3,17 @@
  *
  * @internal
  */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Holder } from "../../../cluster/contract/locks.js"
 import { Leading } from "../../../cluster/contract/locks.js"
-import * as Sides from "../../../edition/Sides.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import * as Durations from "../../../time/Durations.js"
 import type { BadRequest, Forbidden, LockTimeout, ReadError, Unauthorized, WriteError } from "../ClientError.js"
 import { LockLost, Unavailable } from "../ClientError.js"
 import { serverEvents } from "./events.js"
@@ -50,7 +50,7 @@ export interface Elections {
   readonly observe: (key: string) => Stream.Stream<Option.Option<Leader>, BadRequest | Forbidden | Unauthorized>
 }
 
-const readLeading = Schema.decode(Schema.parseJson(Leading))
+const readLeading = Schema.decodeEffect(Schema.fromJsonString(Leading))
 
 /** The pause of a candidate that the cluster could not serve. */
 const pauseMillis = 500
@@ -62,14 +62,14 @@ const passing: ReadonlySet<unknown> = new Set(["Full"])
 const campaign = ({ acquire }: Locks, key: string, value: string, options: CampaignOptions = {}) =>
   Effect.gen(function*() {
     const now = yield* Durations.makeStopwatch
-    const limit = options.timeout === undefined ? Infinity : Duration.toMillis(options.timeout)
+    const limit = options.timeout === undefined ? Infinity : clampedMillis(options.timeout)
     for (let failures = 0;; failures++) {
-      const outcome = yield* Effect.either(acquire(key, { ...options, value, timeout: Math.max(0, limit - now()) }))
-      if (Either.isRight(outcome)) return Sides.right(outcome)
-      const error = Sides.left(outcome)
+      const outcome = yield* Effect.result(acquire(key, { ...options, value, timeout: Math.max(0, limit - now()) }))
+      if (Result.isSuccess(outcome)) return outcome.success
+      const error = outcome.failure
       const mayPass = isRetryable(error, true) || (error instanceof Unavailable && passing.has(error.reason))
       if (!mayPass || now() >= limit) return yield* error
-      if (failures === 0) yield* Effect.logWarning(`the candidate for ${JSON.stringify(key)} waits: ${error.message}`)
+      if (failures === 0) yield* ObservedLog.warning(`the candidate for ${JSON.stringify(key)} waits: ${error.message}`)
       yield* Effect.sleep(Math.min(pauseMillis, limit - now()))
     }
   })
@@ -89,7 +89,7 @@ export const make = (members: Members, locks: Locks): Elections => ({
     )
     return lead
   },
-  leader: (key) => Effect.map(locks.look(key), ({ holder }) => Option.fromNullable(holder)),
+  leader: (key) => Effect.map(locks.look(key), ({ holder }) => Option.fromNullishOr(holder)),
   observe: (key) =>
     Stream.unwrap(
       Effect.map(
@@ -98,7 +98,7 @@ export const make = (members: Members, locks: Locks): Elections => ({
           serverEvents(members, () => ({ path: `/elections/${encodeURIComponent(name)}/watch` })).pipe(
             Stream.filter((event) => event.name === "leader"),
             Stream.mapEffect(({ data }) => Effect.orDie(readLeading(data))), // the contract has these data
-            Stream.map(({ leader }) => Option.fromNullable(leader)),
+            Stream.map(({ leader }) => Option.fromNullishOr(leader)),
             Stream.changesWith((one, other) => Option.getOrNull(one)?.token === Option.getOrNull(other)?.token)
           )
       )

@@ -3,12 +3,14 @@
  *
  * @internal
  */
-import type * as UrlParams from "@effect/platform/UrlParams"
 import * as Effect from "effect/Effect"
+import type * as UrlParams from "effect/http/UrlParams"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import * as OldStream from "../../../old/Stream.js"
+import * as Durations from "../../../time/Durations.js"
 import type { OutcomeUnknown, TooLarge, Unavailable } from "../ClientError.js"
 import { BadRequest, Forbidden, Unauthorized } from "../ClientError.js"
 import { accepted, causedBy, isTlsFailure, unknown } from "./failures.js"
@@ -28,12 +30,12 @@ export interface ServerEvent {
 
 type Refusal = BadRequest | Forbidden | Unauthorized
 
-const Refused = Schema.Union(BadRequest, Forbidden, Unauthorized)
+const Refused = Schema.Union([BadRequest, Forbidden, Unauthorized])
 
 /** Reads lines into events. An event ends with an empty line. */
 const parse = <E>(lines: Stream.Stream<string, E>): Stream.Stream<ServerEvent, E> =>
   lines.pipe(
-    Stream.mapAccum(
+    OldStream.mapAccum(
       { name: "", data: "" },
       (event: ServerEvent, line): readonly [ServerEvent, ServerEvent | undefined] => {
         if (line === "") return [{ name: "", data: "" }, event]
@@ -98,7 +100,7 @@ class Outage {
     }
     if (!isLong || this.isReported) return Effect.void
     this.isReported = true
-    return Effect.logWarning(`a stream waits for a member that can serve it: ${why}`)
+    return ObservedLog.warning(`a stream waits for a member that can serve it: ${why}`)
   }
 }
 
@@ -117,7 +119,10 @@ export const serverEvents = (
       let isEmpty = true
       let cluster: string | undefined
       const response = Effect.flatMap(member.http.get(path, urlParams === undefined ? {} : { urlParams }), accepted)
-      const answered = Effect.timeoutFail(response, { duration: requestMillis, onTimeout: () => late(member) })
+      const answered = Effect.timeoutOrElse(response, {
+        duration: requestMillis,
+        orElse: () => Effect.fail(late(member))
+      })
       const empty = () => unknown("Unreadable", `${member.url} answered without events`)
       return Stream.unwrap(Effect.map(answered, ({ headers, stream }) => {
         cluster = headers["synod-cluster"]
@@ -126,7 +131,7 @@ export const serverEvents = (
         Stream.decodeText(),
         Stream.splitLines,
         parse,
-        Stream.timeoutFail(
+        OldStream.timeoutFail(
           () => unknown("Timeout", `${member.url} sent nothing for ${silenceMillis} ms`),
           silenceMillis
         ),
@@ -137,11 +142,11 @@ export const serverEvents = (
           return { ...event, cluster }
         }),
         Stream.concat(Stream.suspend(() => isEmpty ? Stream.fail(empty()) : Stream.empty)),
-        Stream.catchAll((error) => {
+        Stream.catch((error) => {
           const failure = members.failed<Failure | Refusal>(member, error)
-          return isRefusal(failure) ? Stream.fail(failure) : Stream.execute(outage.note(member, failure))
+          return isRefusal(failure) ? Stream.fail(failure) : Stream.fromEffectDrain(outage.note(member, failure))
         }),
-        Stream.concat(Stream.execute(Effect.sync(() => members.leave(member))))
+        Stream.concat(Stream.fromEffectDrain(Effect.sync(() => members.leave(member))))
       )
     })
   return Stream.unwrap(Effect.map(

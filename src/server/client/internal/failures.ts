@@ -4,13 +4,13 @@
  *
  * @internal
  */
-import type * as HttpClientResponse from "@effect/platform/HttpClientResponse"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import type * as HttpClientResponse from "effect/http/HttpClientResponse"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
-import * as HttpErrors from "../../../edition/HttpErrors.js"
 import { BadRequest, Forbidden, OutcomeUnknown, TooLarge, Unauthorized, Unavailable } from "../ClientError.js"
+import * as HttpErrors from "./httpErrors.js"
 
 /** The response does not follow the contract. */
 export class Unreadable extends Data.TaggedError("Unreadable")<{ readonly cause: unknown }> {}
@@ -45,7 +45,7 @@ export const causedBy = <E extends Error>(error: E, cause: unknown): E =>
 
 /** The errors at the bottom of a cause. `fetch` wraps them, and a host with several addresses has several. */
 const rootsOf = (cause: unknown, depth = 0): ReadonlyArray<Record<string, unknown>> => {
-  if (!Predicate.isRecord(cause) || depth > 8) return []
+  if (!Predicate.isObject(cause) || depth > 8) return []
   const inner: ReadonlyArray<unknown> = Array.isArray(cause["errors"]) ? cause["errors"] : [cause["cause"]]
   const roots = inner.flatMap((one) => rootsOf(one, depth + 1))
   return roots.length === 0 ? [cause] : roots
@@ -62,9 +62,9 @@ const told = (message: string, cause: unknown): string => {
 export const invalid = (error: { readonly message: string }): BadRequest =>
   causedBy(new BadRequest({ executed: false, message: error.message }), error)
 
-const Refused = Schema.Union(BadRequest, Forbidden, TooLarge, Unauthorized, Unavailable)
+const Refused = Schema.Union([BadRequest, Forbidden, TooLarge, Unauthorized, Unavailable])
 
-const readRefusal = Schema.decodeUnknown(Refused)
+const readRefusal = Schema.decodeUnknownEffect(Refused)
 
 /** Returns a response with status 200. Any other one is a refusal. A request that has arrived too late (408) is not a bad one. */
 export const accepted = (response: HttpClientResponse.HttpClientResponse) => {

@@ -7,9 +7,8 @@
 import * as Effect from "effect/Effect"
 import type { Transaction } from "../../../cluster/contract/keys.js"
 import { Transacted } from "../../../cluster/contract/keys.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Requests from "../../../edition/Requests.js"
-import { makeMutex } from "../../../edition/Waits.js"
+import * as Requests from "../../../fibers/Requests.js"
+import { makeMutex } from "../../../fibers/Waits.js"
 import type { LockLost, Unavailable } from "../ClientError.js"
 import { unavailable } from "./failures.js"
 import type { Members } from "./members.js"
@@ -49,10 +48,10 @@ const bodies = Requests.makeRef<ReadonlyArray<{ fence: Fence | undefined }>>([])
 
 /** Runs the body of a lock. A fiber that outlives it is free to write, unless the lock was lost. */
 export const under = <A, E, R>(fence: Fence, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.withFiberRuntime<A, E, R>((fiber) => {
+  Effect.withFiber<A, E, R>((fiber) => {
     const own: { fence: Fence | undefined } = { fence }
     return Effect.ensuring(
-      Effect.locally(body, bodies, [own, ...Fibers.refOf(fiber, bodies)]),
+      Effect.provideService(body, bodies, [own, ...fiber.getRef(bodies)]),
       Effect.sync(() => {
         if (!fence.isLost()) own.fence = undefined
       })
@@ -65,8 +64,8 @@ export const choose = <A, E, E2>(
   plain: Effect.Effect<A, E>,
   fenced: (fences: ReadonlyArray<Fence>) => Effect.Effect<A, E2>
 ): Effect.Effect<A, E | E2> =>
-  Effect.withFiberRuntime<A, E | E2>((fiber) => {
-    const around = Fibers.refOf(fiber, bodies)
+  Effect.withFiber<A, E | E2>((fiber) => {
+    const around = fiber.getRef(bodies)
     if (around.length === 0) return plain
     const fences = around.flatMap(({ fence }) => fence?.members === members ? [fence] : [])
     // a fiber that has inherited a lost lock may take it again

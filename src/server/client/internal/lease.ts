@@ -4,14 +4,17 @@
  * @internal
  */
 import * as Deferred from "effect/Deferred"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { Leased } from "../../../cluster/contract/keys.js"
 import { LeaseOptions } from "../../../cluster/contract/keys.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import { clampedSeconds } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as OldEffect from "../../../old/Effect.js"
+import * as Durations from "../../../time/Durations.js"
 import type { WriteError } from "../ClientError.js"
 import { invalid } from "./failures.js"
 import type { Members } from "./members.js"
@@ -19,10 +22,10 @@ import type { Members } from "./members.js"
 /** The part of a lease that is used, because clocks may differ by a twentieth. */
 const trusted = 0.95
 
-const readLease = Schema.decode(LeaseOptions)
+const readLease = Schema.decodeEffect(LeaseOptions)
 
 /** Returns the time of a lease, which is in whole seconds. */
-export const secondsOf = (ttl: Duration.DurationInput): number => Math.max(1, Math.ceil(Duration.toSeconds(ttl)))
+export const secondsOf = (ttl: Duration.Input): number => Math.max(1, Math.ceil(clampedSeconds(ttl)))
 
 /** Grants a lease of `ttl` seconds. `onAsk` is called before each request. */
 export const grant = (members: Members, ttl: number, onAsk = () => {}): Effect.Effect<Leased, WriteError> =>
@@ -73,10 +76,10 @@ export const hold = (members: Members, ttl: number): Effect.Effect<Lease, WriteE
     const renew: Effect.Effect<void> = Effect.suspend(() => {
       const end = sent + trusted * ttl * 1_000
       return Effect.delay(renewed, Math.max(0, sent + ttl * 1_000 / 3 - now())).pipe(
-        Effect.timeoutTo({ duration: Math.max(0, end - now()), onSuccess: (is) => is, onTimeout: () => false }),
+        OldEffect.timeoutTo({ duration: Math.max(0, end - now()), onSuccess: (is) => is, onTimeout: () => false }),
         Effect.flatMap((isRenewed) => isRenewed ? renew : Effect.asVoid(Deferred.succeed(lost, undefined)))
       )
     })
-    yield* Effect.forkScoped(renew)
-    return { lease, lost: Deferred.await(lost) }
+    yield* Microtask.forkScoped(renew)
+    return { lease, lost: Microtask.awaitDeferred(lost) }
   })

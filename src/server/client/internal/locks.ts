@@ -5,17 +5,18 @@
  * @internal
  */
 import * as Deferred from "effect/Deferred"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import type { LockState } from "../../../cluster/contract/locks.js"
 import { Claim, Held } from "../../../cluster/contract/locks.js"
 import { pathProblem } from "../../../cluster/contract/terms.js"
-import * as Durations from "../../../edition/time/Durations.js"
-import { makeMutex } from "../../../edition/Waits.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import { makeMutex } from "../../../fibers/Waits.js"
+import * as Durations from "../../../time/Durations.js"
 import type { ReadError, WriteError } from "../ClientError.js"
 import { BadRequest, LeaseNotFound, LockLost, LockTimeout } from "../ClientError.js"
 import * as check from "./arguments.js"
@@ -34,9 +35,9 @@ const checkMillis = 1_000
 
 export interface LockOptions {
   /** How long to wait for the lock. Defaults to no limit. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /** How long the lock is held after a crash of the client, in whole seconds. Defaults to 10 seconds. */
-  readonly ttl?: Duration.DurationInput | undefined
+  readonly ttl?: Duration.Input | undefined
   /** A text that others can read, such as the name or address of the holder. */
   readonly value?: string | undefined
 }
@@ -107,9 +108,9 @@ export const holding = <A, E, R, E2>(
 const apart = <A, E>(effect: Effect.Effect<A, E, Scope.Scope>): Effect.Effect<A, E, Scope.Scope> =>
   Effect.uninterruptibleMask((restore) =>
     Effect.gen(function*() {
-      const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+      const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
       return yield* Effect.onError(
-        restore(Scope.extend(effect, scope)),
+        restore(Scope.provide(effect, scope)),
         (cause) => Scope.close(scope, Exit.failCause(cause))
       )
     })
@@ -126,13 +127,13 @@ const claim = (
   Effect.gen(function*() {
     const path = { key: yield* nameOf(key) }
     yield* check.text("value", value) ?? Effect.void
-    const limit = timeout === undefined ? Infinity : Duration.toMillis(timeout)
+    const limit = timeout === undefined ? Infinity : clampedMillis(timeout)
     const { lease, lost } = yield* hold(members, secondsOf(ttl))
     const payload = new Claim({ lease, keepPlace: true, value })
     const ask = (wait: number) =>
       // it can be repeated, because the same lease keeps its place
       members.askForChange(({ api }) => api.locks.acquire({ path, payload, urlParams: { wait } }), wait + requestMillis)
-    const isOver = Effect.zipRight(lost, new LeaseNotFound({ executed: false, message: "the lease was not renewed" }))
+    const isOver = Effect.andThen(lost, new LeaseNotFound({ executed: false, message: "the lease was not renewed" }))
     for (;;) {
       const left = Math.max(0, limit - now())
       const answer = yield* Effect.raceFirst(ask(Math.ceil(Math.min(left, longestWaitMillis))), isOver)
@@ -160,11 +161,11 @@ const granted = (members: Members, key: string, held: Held, ended: Effect.Effect
     const lose = Effect.suspend(() => {
       const error = new LockLost({ key, token })
       isLost = true
-      return Effect.zipRight(Deferred.succeed(end, error), Effect.fail(error))
+      return Effect.andThen(Deferred.succeed(end, error), Effect.fail(error))
     })
-    yield* Effect.forkScoped(Effect.interruptible(Effect.zipRight(ended, Effect.ignore(lose))))
+    yield* Microtask.forkScoped(Effect.interruptible(Effect.andThen(ended, Effect.ignore(lose))))
 
-    const lock: Lock = { key, token, lost: Deferred.await(end) }
+    const lock: Lock = { key, token, lost: Microtask.awaitDeferred(end) }
     fences.set(lock, {
       members,
       key: keyOf(held),

@@ -3,17 +3,17 @@
  *
  * @internal
  */
-import * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
+import * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientRequest from "effect/http/HttpClientRequest"
 import * as Redacted from "effect/Redacted"
 import * as Schedule from "effect/Schedule"
 import { isExposed } from "../../../core/internal/exposure.js"
-import * as HttpErrors from "../../../edition/HttpErrors.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Durations from "../../../time/Durations.js"
 import { InvalidEndpoint, OutcomeUnknown, Unauthorized, Unavailable } from "../ClientError.js"
 import type { Foreign, Settled } from "./failures.js"
 import { incurable, isRetryable, isTlsFailure, settle, unknown, wasClosed } from "./failures.js"
+import * as HttpErrors from "./httpErrors.js"
 import { apiOf } from "./requests.js"
 
 /** One request may take this long. By default a member itself answers earlier. */
@@ -49,9 +49,8 @@ export class Members {
   private readonly schedule: Schedule.Schedule<unknown>
 
   constructor(readonly all: ReadonlyArray<Member>, readonly timeoutMillis: number) {
-    this.schedule = Schedule.exponential("10 millis").pipe(
-      Schedule.union(Schedule.spaced("500 millis")),
-      Schedule.upTo(timeoutMillis)
+    this.schedule = Schedule.min([Schedule.exponential("10 millis"), Schedule.spaced("500 millis")]).pipe(
+      Schedule.upTo({ duration: timeoutMillis })
     )
   }
 
@@ -72,7 +71,7 @@ export class Members {
     Effect.suspend(() => {
       const member = this.current
       return ask(member).pipe(
-        Effect.timeoutFail({ duration: limitMillis, onTimeout: () => late(member) }),
+        Effect.timeoutOrElse({ duration: limitMillis, orElse: () => Effect.fail(late(member)) }),
         Effect.mapError((error) => this.failed<E>(member, error))
       )
     })
@@ -173,7 +172,7 @@ const afterGreeting = (http: HttpClient.HttpClient, url: string): HttpClient.Htt
       return HttpErrors.transportError(error.request, Object.assign(new Error(), cause))
     })
   )
-  return HttpClient.transform(http, (response) => hasAnswered ? response : Effect.zipRight(greeting, response))
+  return HttpClient.transform(http, (response) => hasAnswered ? response : Effect.andThen(greeting, response))
 }
 
 export const make = (

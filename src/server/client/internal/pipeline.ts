@@ -8,17 +8,18 @@
  * @internal
  */
 import * as Cause from "effect/Cause"
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { identity } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { answerFull, maxBatch } from "../../../cluster/contract/batch.js"
-import * as AsyncContext from "../../../edition/AsyncContext.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Requests from "../../../edition/Requests.js"
+import * as AsyncContext from "../../../fibers/AsyncContext.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Requests from "../../../fibers/Requests.js"
+import { interrupt } from "../../../fibers/resumption.js"
 import { OutcomeUnknown, TooLarge, Unavailable } from "../ClientError.js"
 import type { Asked, BatchError, Done, Refusal } from "./batch.js"
 import { execute, outcomeOf } from "./batch.js"
@@ -123,12 +124,12 @@ export class Pipeline {
 
   private constructor(
     private readonly members: Members,
-    private readonly runtime: Runtime.Runtime<never>
+    private readonly runtime: Context.Context<never>
   ) {}
 
   static readonly make = (members: Members): Effect.Effect<Pipeline, never, Scope.Scope> =>
     Effect.gen(function*() {
-      const pipeline = new Pipeline(members, yield* Requests.outside(Effect.runtime<never>()))
+      const pipeline = new Pipeline(members, yield* Requests.outside(Effect.context<never>()))
       yield* Effect.addFinalizer(() => pipeline.close)
       return pipeline
     })
@@ -224,7 +225,7 @@ export class Pipeline {
 
   private addSender(flight: Flight): void {
     const sender: Sender = { flight, fiber: undefined, wake: () => {} }
-    const idle = Effect.async<void>((resume) => {
+    const idle = Microtask.callback<void>((resume) => {
       sender.wake = () => resume(Effect.void)
       if (sender.flight !== undefined) sender.wake() // Effect has suspended the fiber on its way here
     })
@@ -240,7 +241,7 @@ export class Pipeline {
     })
     this.senders.push(sender)
     // a request has no span, because it serves operations of many callers
-    sender.fiber = Runtime.runFork(this.runtime)(Effect.withTracerEnabled(sendAll, false))
+    sender.fiber = Effect.runForkWith(this.runtime)(Effect.withTracerEnabled(sendAll, false))
     sender.fiber.addObserver((exit) => {
       this.senders.splice(this.senders.indexOf(sender), 1)
       if (Exit.isFailure(exit)) this.land(sender, Exit.failCause(exit.cause))
@@ -284,7 +285,7 @@ export class Pipeline {
   }
 
   private failureOf(cause: Cause.Cause<BatchError>, member: Member, checks: number): Failure {
-    return Option.match(Cause.failureOption(cause), {
+    return Option.match(Cause.findErrorOption(cause), {
       onNone: () => checks >= maxChecks ? this.members.failed(member, late(member)) : lost,
       onSome: (error) => this.members.failed<BatchError>(member, error)
     })
@@ -299,12 +300,12 @@ export class Pipeline {
     const checkAll = Effect.sync(() => {
       const busy = this.senders.filter(({ flight }) => flight !== undefined)
       for (const { fiber, flight } of busy) {
-        if (++flight!.checks === maxChecks && fiber !== undefined) Fibers.interrupt(fiber)
+        if (++flight!.checks === maxChecks && fiber !== undefined) interrupt(fiber)
       }
       if (busy.length === 0) this.checker = undefined
       return busy.length > 0
     })
-    this.checker = Runtime.runFork(this.runtime)(
+    this.checker = Effect.runForkWith(this.runtime)(
       Effect.asVoid(Effect.repeat(Effect.delay(checkAll, checkMillis), { while: (isBusy) => isBusy }))
     )
   }
@@ -320,7 +321,7 @@ export class Pipeline {
     for (const waiting of this.waiting.splice(0)) this.end(waiting, closed)
     return Effect.forEach(
       [this.checker, ...this.senders.map(({ fiber }) => fiber)].flatMap((fiber) => fiber ?? []),
-      (fiber) => Effect.zipRight(Effect.sync(() => Fibers.interrupt(fiber)), Fibers.exitOf(fiber)),
+      (fiber) => Effect.andThen(Effect.sync(() => interrupt(fiber)), Microtask.awaitFiber(fiber)),
       { discard: true }
     )
   })
@@ -329,7 +330,7 @@ export class Pipeline {
 /** The first check may come right after the request. */
 const maxChecks = requestMillis / checkMillis + 1
 
-const hadNoRoom = (outcome: unknown): boolean => Predicate.isRecord(outcome) && outcome["reason"] === answerFull
+const hadNoRoom = (outcome: unknown): boolean => Predicate.isObject(outcome) && outcome["reason"] === answerFull
 
 const noRoom = unavailable(answerFull, "the answer had no room for any value")
 const closed = unavailable("Closed", "the client is closed")

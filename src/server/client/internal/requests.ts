@@ -3,20 +3,20 @@
  *
  * @internal
  */
-import * as HttpBody from "@effect/platform/HttpBody"
-import type * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
-import type { HttpClientResponse } from "@effect/platform/HttpClientResponse"
 import * as Effect from "effect/Effect"
+import * as HttpBody from "effect/http/HttpBody"
+import type * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientRequest from "effect/http/HttpClientRequest"
+import type { HttpClientResponse } from "effect/http/HttpClientResponse"
 import * as Schema from "effect/Schema"
+import { statusOf } from "../../../cluster/contract/Annotations.js"
 import { keyRoutes } from "../../../cluster/contract/keys.js"
 import { lockRoutes } from "../../../cluster/contract/locks.js"
 import type { PartOf, Route } from "../../../cluster/contract/terms.js"
-import { statusOf } from "../../../edition/Annotations.js"
-import { statusError } from "../../../edition/HttpErrors.js"
 import { BadRequest, Forbidden, Unauthorized } from "../ClientError.js"
 import type { Foreign } from "./failures.js"
 import { invalid, Unreadable } from "./failures.js"
+import { statusError } from "./httpErrors.js"
 
 type Parts = "path" | "payload" | "urlParams"
 
@@ -29,11 +29,11 @@ type Request<R extends Route> = (
 
 /** Reads the body as the contract has it for the status. A status that the route does not have is from a proxy. */
 const read = (route: Route, response: HttpClientResponse): Effect.Effect<unknown, unknown> => {
-  const hasStatus = (schema: Schema.Schema.AnyNoContext) => statusOf(schema) === response.status
+  const hasStatus = (schema: Schema.Codec<unknown, unknown>) => statusOf(schema) === response.status
   const success = route.successes.find(hasStatus)
   const schema = success ?? [Unauthorized, Forbidden, BadRequest, ...route.errors].find(hasStatus)
   if (schema === undefined) return Effect.fail(statusError(response))
-  const decode = Schema.decodeUnknown(schema)
+  const decode = Schema.decodeUnknownEffect(schema)
   const body = Effect.flatMap(
     response.text,
     (text) =>
@@ -48,7 +48,7 @@ const read = (route: Route, response: HttpClientResponse): Effect.Effect<unknown
 const request = <R extends Route>(http: HttpClient.HttpClient, route: R): Request<R> => {
   const encode = (part: Parts, value: unknown) => {
     const schema = route[part]
-    return schema === undefined ? Effect.void : Effect.mapError(Schema.encodeUnknown(schema)(value), invalid)
+    return schema === undefined ? Effect.void : Effect.mapError(Schema.encodeUnknownEffect(schema)(value), invalid)
   }
   const send = (parts: { readonly [Part in Parts]?: unknown }): Effect.Effect<unknown, unknown> =>
     Effect.gen(function*() {

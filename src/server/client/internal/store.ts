@@ -5,15 +5,15 @@
  */
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
-import * as Encoding from "effect/Encoding"
+import * as Base64 from "effect/encoding/Base64"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Change, Leased, Listed, Transacted } from "../../../cluster/contract/keys.js"
 import { Transaction } from "../../../cluster/contract/keys.js"
 import type { Level } from "../../../cluster/contract/terms.js"
-import { wholeListing } from "../../../edition/Listings.js"
+import { wholeListing } from "../../../services/key-value/internal/wholeListing.js"
 import type {
   BadRequest,
   Compacted,
@@ -72,7 +72,7 @@ export interface Leases {
   /**
    * Creates a lease of whole seconds. Give its number as `lease` to a `Put`: when the lease ends, the key is deleted.
    */
-  readonly grant: (ttl: Duration.DurationInput) => Effect.Effect<Leased, WriteError>
+  readonly grant: (ttl: Duration.Input) => Effect.Effect<Leased, WriteError>
   /** Renews a lease, so that it lasts for its whole time from now on. */
   readonly keepAlive: (lease: number) => Effect.Effect<Leased, LeaseNotFound | WriteError>
   /** Ends a lease, and deletes its keys. */
@@ -116,18 +116,18 @@ export interface Store {
   readonly leases: Leases
 }
 
-const readTransaction = Schema.decode(Transaction, { onExcessProperty: "error" })
+const readTransaction = Schema.decodeEffect(Transaction, { onExcessProperty: "error" })
 
 /** Each operation with the meaning of its results. */
-const entries = reading((done) => Option.fromNullable(withTag(done, "Get")?.entry), true)
+const entries = reading((done) => Option.fromNullishOr(withTag(done, "Get")?.entry), true)
 const values = reading((done) =>
-  typeof done === "string" ? Option.some(done) : Option.fromNullable(withTag(done, "Get")?.entry?.value)
+  typeof done === "string" ? Option.some(done) : Option.fromNullishOr(withTag(done, "Get")?.entry?.value)
 )
 const puts = writing(() => {})
 const deletions = writing((done) => done === true || withTag(done, "Delete")?.existed === true)
 const comparisons = writing((done): Comparison => {
   const { found = null, written = false } = withTag(done, "CompareAndSet") ?? {}
-  return { written, found: Option.fromNullable(found) }
+  return { written, found: Option.fromNullishOr(found) }
 })
 
 export const make = (members: Members, pipeline: Pipeline): Store => {
@@ -256,7 +256,7 @@ const valueOf = ({ bytes, contentType, lease }: Content) => {
     ...lease !== undefined && { lease },
     ...contentType !== undefined && { contentType },
     ...text === undefined
-      ? { value: Encoding.encodeBase64(bytes), encoding: "base64" as const }
+      ? { value: Base64.encode(bytes), encoding: "base64" as const }
       : { value: text }
   }
 }
@@ -264,7 +264,7 @@ const valueOf = ({ bytes, contentType, lease }: Content) => {
 const contentOf = ({ contentType, encoding, lease, value }: Entry): Content => ({
   bytes: encoding === undefined
     ? new TextEncoder().encode(value)
-    : Either.getOrElse(Encoding.decodeBase64(value), () => new Uint8Array()), // the store has encoded it
+    : Result.getOrElse(Base64.decode(value), () => new Uint8Array()), // the store has encoded it
   contentType,
   lease
 })

@@ -9,6 +9,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Change, Progress } from "../../../cluster/contract/keys.js"
+import * as OldStream from "../../../old/Stream.js"
 import type { BadRequest, Forbidden, Unauthorized } from "../ClientError.js"
 import { Compacted } from "../ClientError.js"
 import type { ServerEvent } from "./events.js"
@@ -24,8 +25,8 @@ export interface WatchOptions {
   readonly from?: number | undefined
 }
 
-const read = <A, I>(schema: Schema.Schema<A, I>) => {
-  const decode = Schema.decode(Schema.parseJson(schema))
+const read = <A, I>(schema: Schema.Codec<A, I>) => {
+  const decode = Schema.decodeEffect(Schema.fromJsonString(schema))
   return ({ data }: ServerEvent): Effect.Effect<A> => Effect.orDie(decode(data)) // the contract has these data
 }
 
@@ -100,5 +101,5 @@ export const watch = (
       }
       return { path: "/watch", urlParams: { key, prefix, from: next } }
     }
-    return Stream.filterMap(Stream.mapEffect(serverEvents(members, asked), take), identity)
+    return OldStream.filterMap(Stream.mapEffect(serverEvents(members, asked), take), identity)
   })

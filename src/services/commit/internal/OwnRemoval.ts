@@ -5,13 +5,14 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../fibers/Microtask.js"
 
 export class OwnRemoval {
   isRemoved = false
   readonly listeners = new Set<() => void>()
   private wasMember = false
 
-  readonly wait: Effect.Effect<void> = Effect.async((resume) => {
+  readonly wait: Effect.Effect<void> = Microtask.callback((resume) => {
     const listener = (): void => resume(Effect.void)
     if (this.isRemoved) return listener()
     this.listeners.add(listener)

@@ -4,6 +4,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { CurrentProblems } from "../../../node/internal/Problems.js"
 
 /** `undefined` says that the condition has ended. */
@@ -11,4 +12,4 @@ export const setProblem = (key: string, text: string | undefined): Effect.Effect
   Effect.map(CurrentProblems, (problems) => problems.set(key, text))
 
 export const warnOf = (key: string, text: string): Effect.Effect<void> =>
-  Effect.zipRight(setProblem(key, text), Effect.logWarning(text))
+  Effect.andThen(setProblem(key, text), ObservedLog.warning(text))

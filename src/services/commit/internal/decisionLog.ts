@@ -16,13 +16,13 @@ import type { Decider, Settled } from "./decider.js"
 import { hostsIn } from "./labels.js"
 import { pause } from "./node.js"
 
-const NodeId = Schema.String.pipe(Schema.filter(isNodeId))
-const TxId = Schema.String.pipe(Schema.filter(isTxId))
-const Decision = Schema.Literal("commit", "abort")
+const NodeId = Schema.String.pipe(Schema.refine(isNodeId))
+const TxId = Schema.String.pipe(Schema.refine(isTxId))
+const Decision = Schema.Literals(["commit", "abort"])
 const Nodes = Schema.Array(NodeId)
-const Position = Schema.Struct({ epoch: Schema.NonNegativeInt, sequence: Schema.NonNegativeInt })
+const Position = Schema.Struct({ epoch: Schema.Natural, sequence: Schema.Natural })
 
-const Command = Schema.Union(
+const Command = Schema.Union([
   Schema.Struct({
     _tag: Schema.Literal("Decide"),
     transaction: TxId,
@@ -31,15 +31,15 @@ const Command = Schema.Union(
     lowest: Schema.optional(Position)
   }),
   Schema.Struct({ _tag: Schema.Literal("Forget"), transaction: TxId })
-)
+])
 
 const decisions = machine("two-phase-commit-decisions", {
   command: Command,
   result: Schema.Struct({ decision: Decision, participants: Nodes }),
   state: Schema.Struct({
-    commits: Schema.ReadonlyMap({ key: TxId, value: Nodes }),
+    commits: Schema.ReadonlyMap(TxId, Nodes),
     aborts: Schema.ReadonlySet(TxId),
-    floors: Schema.ReadonlyMap({ key: NodeId, value: Position })
+    floors: Schema.ReadonlyMap(NodeId, Position)
   }),
   initial: Decisions.initial,
   isInitialFixed: true,
@@ -106,13 +106,13 @@ type Log = Replica<Decisions.Decisions, Decisions.Command, Decisions.Result>
 
 /** Repeats a command until it is answered. It may be executed twice, and the first execution counts. */
 const insist = (replica: Log, command: Decisions.Command): Effect.Effect<Decisions.Result> =>
-  Effect.catchAll(
+  Effect.catch(
     replica.propose(command),
-    ({ reason }) => reason === "Stopped" ? Effect.never : Effect.zipRight(pause, insist(replica, command))
+    ({ reason }) => reason === "Stopped" ? Effect.never : Effect.andThen(pause, insist(replica, command))
   )
 
 const untilRead = (replica: Log): Effect.Effect<Decisions.Decisions> =>
-  Effect.catchAll(
+  Effect.catch(
     replica.read((state) => state),
-    ({ reason }) => reason === "Stopped" ? Effect.never : Effect.zipRight(pause, untilRead(replica))
+    ({ reason }) => reason === "Stopped" ? Effect.never : Effect.andThen(pause, untilRead(replica))
   )

@@ -5,6 +5,7 @@
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../fibers/Microtask.js"
 
 /**
  * Leaves a defect in a failed fiber that nobody joins. A simulation then fails for an assertion, and only warns of another
@@ -12,6 +13,8 @@ import * as Effect from "effect/Effect"
  */
 export const reported = <A, E>(participant: string, call: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Effect.onError(call, (cause) =>
-    Cause.isDie(cause)
-      ? Effect.asVoid(Effect.forkDaemon(Effect.fail(new Error(`the participant ${participant} has thrown`, { cause }))))
+    Cause.hasDies(cause)
+      ? Effect.asVoid(
+        Microtask.forkDetach(Effect.fail(new Error(`the participant ${participant} has thrown`, { cause })))
+      )
       : Effect.void)

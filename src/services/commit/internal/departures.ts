@@ -12,10 +12,11 @@
  */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { type Decisions, floorOf, nobody } from "../../../protocols/two-phase-commit/Decisions.js"
 import { nextRange } from "../../../protocols/two-phase-commit/internal/epochs.js"
 import { coordinatorOf, make as txId, type TxId } from "../../../protocols/two-phase-commit/TxId.js"
+import * as Durations from "../../../time/Durations.js"
 import { clusterWideOf } from "./clusterWide.js"
 import type { Decider } from "./decider.js"
 import { isFenced } from "./fences.js"
@@ -29,7 +30,7 @@ const patience = 30
 export const followDepartures = (node: TwoPhaseNode, decider: Decider): Effect.Effect<never> => {
   const { settings } = node
   let ages: ReadonlyMap<NodeId, number> = new Map()
-  return Effect.forever(Effect.gen(function*() {
+  return Microtask.forever(Effect.gen(function*() {
     yield* Durations.sleep(lookMillis)
     const log = yield* decider.peek
     const floor = floorOf(log, settings.node)?.epoch ?? 0

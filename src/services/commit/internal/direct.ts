@@ -4,9 +4,9 @@
  *
  * @internal
  */
-import * as Effect from "effect/Effect"
+import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
-import * as Callers from "../../../edition/Callers.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 
 /** Calls back once, perhaps before it returns. It does not throw, and cannot be cancelled. */
 type Call<A, E> = (onExit: (exit: Exit.Exit<A, E>) => void) => void
@@ -17,7 +17,7 @@ type Marked<A, E> = Effect.Effect<A, E> & { [key]?: Call<A, E> }
 
 /** Returns the effect of a call. */
 export const direct = <A, E>(call: Call<A, E>): Effect.Effect<A, E> => {
-  const effect: Marked<A, E> = Callers.callback<A, E>((resume) => call(resume))
+  const effect: Marked<A, E> = Microtask.callback<A, E>((resume) => call(resume))
   effect[key] = call
   return effect
 }

@@ -3,13 +3,13 @@
  *
  * @internal
  */
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
-import * as Callers from "../../../edition/Callers.js"
+import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Network } from "../../../network/Network.js"
 import { newId } from "../../../node/internal/identity/open.js"
 import { NodeHalted, RecoveryFailed } from "../../../node/NodeError.js"
@@ -92,11 +92,11 @@ export const launch = <P extends Vocabulary>(
     admit(Effect.ignore(comparison.compared))
     const end = Effect.sync(() => events.end())
     yield* Effect.addFinalizer(() => end)
-    yield* Effect.forkScoped(Effect.flatMap(node.await, ({ reason }) => {
-      const errors = reason._tag === "Failed" ? [...Cause.defects(reason.cause), ...Cause.failures(reason.cause)] : []
+    yield* Microtask.forkScoped(Effect.flatMap(node.await, ({ reason }) => {
+      const errors = reason._tag === "Failed" ? [...defectsOf(reason.cause), ...errorsOf(reason.cause)] : []
       const refusal = errors.find(isRefusal)
       // this also ends the reads that wait for a lock
-      return Effect.zipRight(Effect.forEach(refusal === undefined ? [] : stores, ({ crash }) => crash(refusal)), end)
+      return Effect.andThen(Effect.forEach(refusal === undefined ? [] : stores, ({ crash }) => crash(refusal)), end)
     }))
     return [node, comparison] as const
   })
@@ -128,16 +128,16 @@ const comparisonOf = <P extends Vocabulary>(
     if (hasCompared()) return Effect.void
     if (events.isOver) return Effect.fail(new CoordinatorUnavailable({ reason: "Stopped" }))
     const disks = node.unsafeDisks?.()
-    if (disks === undefined) return Effect.zipRight(pause, compared)
-    const called = Callers.callback<void>((resume) => disks.whenCompared(() => resume(Effect.void)))
-    return Effect.zipRight(Effect.timeoutOption(Effect.interruptible(called), recheckMillis), compared)
+    if (disks === undefined) return Effect.andThen(pause, compared)
+    const called = Microtask.callback<void>((resume) => disks.whenCompared(() => resume(Effect.void)))
+    return Effect.andThen(Effect.timeoutOption(Effect.interruptible(called), recheckMillis), compared)
   })
   const hasMet = (peer: NodeId) => hasCompared() && (heard.has(peer) || peer === node.node)
   // both protocols answer this question in every release, and write nothing for it
   const greet = (peer: NodeId) =>
     node.unsafeLinks()?.send(peer, { _tag: "Query", transaction: TxIds.make(peer, 0, TxIds.firstAlone) } as never)
   const news = (peer: NodeId) =>
-    Effect.async<void>((resume) => {
+    Microtask.callback<void>((resume) => {
       if (hasMet(peer)) return resume(Effect.void)
       const wake = () => waiting.delete(wake) && resume(Effect.void)
       waiting.add(wake)

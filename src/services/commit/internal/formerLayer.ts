@@ -65,7 +65,7 @@ export const recordsIn = (journal: Journal, place: Place, transactions: Readonly
     const read = (name: string) =>
       recover({ node, ...withOrigin({ name, codecs, protocol: PaxosCommit.protocol<Work>() }, place) }, recovered)
     // the name of its writer includes f
-    const { inner } = yield* Effect.catchAll(
+    const { inner } = yield* Effect.catch(
       read(journal),
       (error) => error.writtenBy === undefined ? Effect.fail(error) : read(error.writtenBy)
     )

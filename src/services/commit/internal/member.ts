@@ -6,6 +6,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { buildFresh } from "../../../fibers/Instances.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { layerMemory } from "../../../storage/Storage.js"
 import { ClusterNode, type Needs } from "../../internal/types.js"
 import { clusterWideOf, unshared } from "./clusterWide.js"
@@ -39,7 +41,7 @@ export const startMember = (given: Settings) =>
       yield* clusterWideOf(unshared(one))?.join({ node: given.node, hasDisk, logId }) ?? Effect.void
     }
     const starting = start(settings, decider)
-    const node = yield* hasDisk ? starting : Effect.provide(starting, yield* Layer.build(Layer.fresh(layerMemory)))
-    yield* Effect.forkScoped(Effect.interruptible(followDepartures(node, decider)))
+    const node = yield* hasDisk ? starting : Effect.provide(starting, yield* buildFresh(Layer.fresh(layerMemory)))
+    yield* Microtask.forkScoped(Effect.interruptible(followDepartures(node, decider)))
     return node
   })

@@ -10,8 +10,8 @@ import type * as Scope from "effect/Scope"
 import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
-import * as Callers from "../../../edition/Callers.js"
-import * as Requests from "../../../edition/Requests.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Requests from "../../../fibers/Requests.js"
 import type { Network } from "../../../network/Network.js"
 import type { NodeOptions, ProtocolNode } from "../../../node/ProtocolNode.js"
 import type { Decision, Heuristic } from "../../../protocols/two-phase-commit/Durable.js"
@@ -117,7 +117,7 @@ export interface TwoPhaseNode extends CommitNode {
 
 /** Makes a request once. */
 export const ask = <R, A extends object>(node: Endpoint<R, A>, request: R): Effect.Effect<A, Missed> =>
-  Callers.callback((resume) =>
+  Microtask.callback((resume) =>
     node.unsafeAsk(request, (reply) => resume(typeof reply === "string" ? Effect.fail(reply) : Effect.succeed(reply)))
   )
 
@@ -126,9 +126,9 @@ export const ask = <R, A extends object>(node: Endpoint<R, A>, request: R): Effe
  * because everything that waits then ends with it.
  */
 export const insist = <R, A extends object>(node: Endpoint<R, A>, request: R): Effect.Effect<A> =>
-  Effect.catchAll(
+  Effect.catch(
     ask(node, request),
-    (missed) => missed === "stopped" ? Effect.never : Effect.zipRight(pause, insist(node, request))
+    (missed) => missed === "stopped" ? Effect.never : Effect.andThen(pause, insist(node, request))
   )
 
 /**

@@ -12,20 +12,21 @@
  * @internal
  */
 import * as Deferred from "effect/Deferred"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Callers from "../../../edition/Callers.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Requests from "../../../edition/Requests.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Requests from "../../../fibers/Requests.js"
+import { interrupt } from "../../../fibers/resumption.js"
 import { boolean, optional, string, struct, unionAfter } from "../../../network/codec/combinators.js"
 import type { NetworkJoinError } from "../../../network/Network.js"
 import { Network } from "../../../network/Network.js"
+import * as OldEffect from "../../../old/Effect.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Refusal } from "../../../protocols/two-phase-commit/Types.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { Limit } from "../../consensus/internal/replica/limits.js"
 import { contentLimitOf } from "../../consensus/internal/replica/limits.js"
 import type { Outcome, Participant, RunOptions } from "../AtomicCommit.js"
@@ -52,7 +53,7 @@ const lost = (participant: Participant<unknown>, tx: TxId): Completion =>
 /** A transaction at this node. */
 export const onePhase = (participant: Participant<unknown>, node: NodeId, tx: TxId, payload: unknown): Completion =>
   reported(participant.id, Effect.suspend(() => participant.commitOnePhase!(tx, payload))).pipe(
-    Effect.catchAllDefect((cause) => Effect.fail(new Transient({ reason: "it threw", cause }))),
+    Effect.catchDefect((cause) => Effect.fail(new Transient({ reason: "it threw", cause }))),
     Effect.matchEffect({
       onSuccess: () => committed(tx),
       onFailure: (error): Completion => {
@@ -69,14 +70,14 @@ export const onePhase = (participant: Participant<unknown>, node: NodeId, tx: Tx
 const shielded = (tx: TxId, commit: Completion): Completion =>
   Effect.uninterruptibleMask((restore) =>
     Effect.flatMap(
-      Effect.forkDaemon(Effect.interruptible(commit)),
+      Microtask.forkDetach(Effect.interruptible(commit)),
       (fiber) =>
-        Effect.matchCauseEffect(restore(Fibers.exitOf(fiber)), {
+        Effect.matchCauseEffect(restore(Microtask.awaitFiber(fiber)), {
           onSuccess: (exit) => exit,
           onFailure: () =>
             Effect.ensuring(
-              Effect.flatten(briefly(tx, Fibers.exitOf(fiber))),
-              Effect.zipRight(Effect.sync(() => Fibers.interrupt(fiber)), Fibers.exitOf(fiber))
+              Effect.flatten(briefly(tx, Microtask.awaitFiber(fiber))),
+              Effect.andThen(Effect.sync(() => interrupt(fiber)), Microtask.awaitFiber(fiber))
             )
         })
     )
@@ -92,7 +93,7 @@ const given = (participants: Participants, node: NodeId, tx: TxId, part: Part): 
     return given.participant.commitOnePhase === undefined
       ? refused("it does not commit in one phase")
       : onePhase(given.participant, node, tx, given.payload)
-  }).pipe(Effect.catchAllDefect((defect) => refused(String(defect))))
+  }).pipe(Effect.catchDefect((defect) => refused(String(defect))))
 }
 
 /** `Did` without a result means that the outcome is unknown. */
@@ -185,14 +186,14 @@ export const join = (
     const request = (node: NodeId, tx: TxId, part: Part, millis: number): Completion =>
       Effect.uninterruptibleMask((restore) =>
         Effect.flatMap(Deferred.make<Result | undefined>(), (said) => {
-          waiting.set(tx, (result) => Deferred.unsafeDone(said, Effect.succeed(result)))
+          waiting.set(tx, (result) => Deferred.doneUnsafe(said, Effect.succeed(result)))
           send(node, { _tag: "Do", tx, part })
           const ask = Effect.sync(() => send(node, { _tag: "Ask", tx, participant: part.participant }))
-          const asks = Effect.repeatN(Effect.delay(ask, resendInterval), Math.ceil(millis / resendInterval))
-          const asking = fork(Effect.asVoid(Effect.zipRight(asks, Deferred.succeed(said, undefined))))
+          const asks = OldEffect.repeatN(Effect.delay(ask, resendInterval), Math.ceil(millis / resendInterval))
+          const asking = fork(Effect.asVoid(Effect.andThen(asks, Deferred.succeed(said, undefined))))
           const forget = Effect.sync(() => {
             waiting.delete(tx)
-            Fibers.interrupt(asking)
+            interrupt(asking)
           })
           return Effect.ensuring(answered(node, tx, said, restore), forget)
         })
@@ -209,8 +210,8 @@ export const join = (
       declared: (node) => endpoint.peer?.(node)?.declaration,
       largestWork: contentLimitOf(network),
       run: (node, tx, part, { prepareTimeout = voteTimeout }) =>
-        Effect.flatMap(meet(node, Duration.toMillis(prepareTimeout)), (isMet): Completion => {
-          if (isMet) return request(node, tx, part, Duration.toMillis(prepareTimeout))
+        Effect.flatMap(meet(node, clampedMillis(prepareTimeout)), (isMet): Completion => {
+          if (isMet) return request(node, tx, part, clampedMillis(prepareTimeout))
           const culprit = { node, participant: part.participant, detail: "it does not answer" }
           return Effect.succeed(new Aborted({ tx, reason: "PrepareTimeout", culprit }))
         })
@@ -226,8 +227,8 @@ const answered = (
 ): Completion =>
   Effect.flatMap(
     Effect.onInterrupt(
-      restore(Callers.returning(Deferred.await(said))),
-      () => Standstill.finalizer(Deferred.await(said))
+      restore(Microtask.awaitDeferred(said)),
+      () => Standstill.finalizer(Microtask.awaitDeferred(said))
     ),
     (result): Completion => {
       if (result === undefined) {

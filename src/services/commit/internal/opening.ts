@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { floorOf } from "../../../protocols/two-phase-commit/Decisions.js"
 import type { Config, Reply, Request, State } from "../../../protocols/two-phase-commit/Types.js"
 import type { Participant, SharedParticipant } from "../AtomicCommit.js"
@@ -43,11 +44,11 @@ export class Opening {
     if (epoch === this.begun) return Effect.void
     this.begun = epoch
     const { decider, node, settings } = this
-    return Effect.ignore(Effect.gen(this, function*() {
+    return Effect.ignore(Effect.gen({ self: this }, function*() {
       yield* node.compared
       const used = settings.config.mayForget === true ? floorOf(yield* decider.read, settings.node)?.epoch ?? 0 : 0
       let state = node.state()
-      for (; state?.isOpen !== true; state = node.state()) yield* Effect.zipRight(node.pause, node.compared)
+      for (; state?.isOpen !== true; state = node.state()) yield* Effect.andThen(node.pause, node.compared)
       if (state.epoch !== epoch) return yield* this.open(state.epoch)
       if (used >= epoch) return yield* this.rise(used + 1)
       const { commits, floor } = yield* decider.open(settings.node, epoch, [...state.durable.commits])
@@ -67,7 +68,7 @@ export class Opening {
     const { config, node, participants } = this.settings
     const ids = participants.map((one) => unshared(one).id)
     return config.mayForget === true && covers(ids, commit.participants, node) === false
-      ? Effect.logWarning(
+      ? ObservedLog.warning(
         `The transaction ${commit.transaction} has committed with a participant that the node ${node} no longer has. ` +
           "It may keep its locks there until a node runs with that participant."
       )

@@ -5,7 +5,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Durations from "../../../time/Durations.js"
 import type { TwoPhaseCommitService, TxId } from "../AtomicCommit.js"
 import { setProblem, warnOf } from "./conditions.js"
 import type { CommitNode } from "./node.js"
@@ -27,7 +28,7 @@ export const settleOrphans = (node: CommitNode, outcome: TwoPhaseCommitService["
       }
       return reported.has(tx) ? Effect.void : warnOf(tx, unknown(tx, holders))
     })
-  return Effect.forever(Effect.gen(function*() {
+  return Microtask.forever(Effect.gen(function*() {
     const orphans = orphansOf(node)
     yield* Effect.forEach(orphans, settle, { concurrency: 16, discard: true })
     const present = new Set(orphans)

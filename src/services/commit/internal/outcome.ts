@@ -6,9 +6,9 @@
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Reply } from "../../../protocols/two-phase-commit/Types.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { Outcome } from "../AtomicCommit.js"
 import { Aborted, Committed, CoordinatorUnavailable, InDoubt } from "../AtomicCommit.js"
 import { outcomeInLog } from "./fences.js"
@@ -25,7 +25,7 @@ const graceMillis = 5_000
 export const briefly = <A, E>(tx: TxId, end: Effect.Effect<A, E>): Effect.Effect<A, E | InDoubt> => {
   const onTimeout = () => new InDoubt({ tx })
   const awaited = Effect.interruptible(Standstill.duringStop(end, Effect.failSync(onTimeout)))
-  return Effect.timeoutFail(awaited, { duration: graceMillis, onTimeout })
+  return Effect.timeoutOrElse(awaited, { duration: graceMillis, orElse: () => Effect.failSync(onTimeout) })
 }
 
 /** The transaction is committed now. */
@@ -58,7 +58,7 @@ export const completionOf = (
       if (reply.reason === "unknown") return undefined
       if (reply.reason === "overloaded") return Effect.fail(new CoordinatorUnavailable({ reason: "Overloaded" }))
   }
-  return Effect.dieMessage(`two-phase commit answered ${JSON.stringify(reply)} to the beginning of ${tx}`)
+  return Effect.die(new Error(`two-phase commit answered ${JSON.stringify(reply)} to the beginning of ${tx}`))
 }
 
 const whileMember = ({ settings: { member } }: CommitNode, tx: TxId, ofLog: Completion): Completion =>
@@ -78,7 +78,7 @@ const presumed = (node: CommitNode, aborted: Aborted): Completion =>
 const followUp = (node: CommitNode, tx: TxId, participants: ReadonlyArray<NodeId> = []): Completion => {
   const aborted = new Aborted({ tx, reason: "CoordinatorRecovered" })
   const again = (missed: Missed): Completion =>
-    missed === "stopped" ? Effect.fail(new InDoubt({ tx })) : Effect.zipRight(pause, followUp(node, tx, participants))
+    missed === "stopped" ? Effect.fail(new InDoubt({ tx })) : Effect.andThen(pause, followUp(node, tx, participants))
   if (node.settle !== undefined) {
     return Effect.matchEffect(node.settle(tx, participants), {
       onSuccess: (decision) => decision === "commit" ? committed(tx) : Effect.succeed(aborted),

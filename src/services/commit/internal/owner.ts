@@ -11,11 +11,11 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../edition/time/Durations.js"
 import { RecoveryFailed } from "../../../node/NodeError.js"
 import { isSameDisk } from "../../../protocols/two-phase-commit/internal/epochs.js"
 import { partsOf, type TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Storage } from "../../../storage/Storage.js"
+import * as Durations from "../../../time/Durations.js"
 import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
 import type { Participant } from "../AtomicCommit.js"
 import { type Journal, type Place, recordsIn, refuseFormerPromises } from "./formerLayer.js"
@@ -40,7 +40,7 @@ export const checkBranches = (
   place: Place,
   participants: Participants
 ): Effect.Effect<void, StartError, Storage> =>
-  Effect.zipRight(
+  Effect.andThen(
     refuseFormerPromises(journal, place, participants.undecided()),
     checkOwners(journal, place, participants)
   )

@@ -16,14 +16,16 @@ import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { TransientMap } from "../../../core/internal/TransientMap.js"
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
-import { shielded } from "../../../edition/Waits.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import { interrupt } from "../../../fibers/resumption.js"
+import { shielded } from "../../../fibers/Waits.js"
 import { decodeSync } from "../../../network/Codec.js"
 import { RecoveryFailed } from "../../../node/NodeError.js"
 import type { Decision } from "../../../protocols/two-phase-commit/Durable.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Refusal, Vote } from "../../../protocols/two-phase-commit/Types.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { Participant, SharedParticipant, Transient, TwoPhaseCommitService } from "../AtomicCommit.js"
 import { VoteNo } from "../AtomicCommit.js"
 import { unshared } from "./clusterWide.js"
@@ -58,7 +60,7 @@ interface Ballot {
   readonly refusal?: Refusal | undefined
 }
 
-type Fork = Effect.Effect.Success<ReturnType<typeof FiberSet.makeRuntime<never, void, never>>>
+type Fork = Effect.Success<ReturnType<typeof FiberSet.makeRuntime<never, void, never>>>
 type Running = ReturnType<Fork>
 
 /** A transaction at this node. */
@@ -82,7 +84,7 @@ class Branch {
 }
 
 /** The delay until the next attempt while a store does not answer: 50 ms, doubling up to 5 s. */
-const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(5_000))
+const patience = Schedule.min([Schedule.exponential(50), Schedule.spaced(5_000)])
 
 /** The failed calls before the first warning, and between later ones: about a second, and five minutes. */
 const [quietFailures, failuresPerWarning] = [5, 60]
@@ -108,7 +110,7 @@ const voteOf = (answer: unknown): "Prepared" | "ReadOnly" | VoteNo => {
   return answer === false || answer instanceof Error ? new VoteNo({ reason: `prepare returned ${answer}` }) : "Prepared"
 }
 
-const stop = (running: Running) => Effect.zipRight(Effect.sync(() => Fibers.interrupt(running)), Fibers.exitOf(running))
+const stop = (running: Running) => Effect.andThen(Effect.sync(() => interrupt(running)), Microtask.awaitFiber(running))
 
 const refusalOf = (cause: Cause.Cause<unknown>): VoteNo => {
   const why = Cause.squash(cause)
@@ -173,7 +175,7 @@ export class Participants {
    */
   attend(outcome: TwoPhaseCommitService["outcome"], suspect: Suspect | undefined): Effect.Effect<void> {
     const final = (one: Participant<unknown>) => (tx: TxId, host?: NodeId): ReturnType<typeof outcome> =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const status = yield* outcome(tx)
         if (status !== "Forgotten" || suspect === undefined) return status
         yield* this.adopt(one, tx)
@@ -261,18 +263,18 @@ export class Participants {
    * answered before the participants have committed. A node that `hasFailed` learns no further decision.
    */
   drain(hasFailed: () => boolean): Effect.Effect<void> {
-    const drained = Effect.async<void>((resume) => {
+    const drained = Microtask.callback<void>((resume) => {
       this.onBranchEnd = () => this.unfinished().length === 0 ? resume(Effect.void) : undefined
       this.onBranchEnd()
     })
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       this.isStopping = true
       if (this.unfinished().length > 0 && !hasFailed()) {
         yield* shielded(Effect.raceFirst(drained, Standstill.deadline(drainMillis)))
       }
       const left = this.unfinished()
       if (left.length === 0) return
-      yield* Effect.logWarning(
+      yield* ObservedLog.warning(
         `The node stops before its participants have ended ${left.length} of their transactions, such as ${left[0]}. ` +
           `These may keep their locks until the next start.`
       )
@@ -280,7 +282,7 @@ export class Participants {
   }
 
   /** Reports decisions that take long. One timer serves all calls. */
-  readonly watch: Effect.Effect<never> = Effect.forever(Effect.delay(
+  readonly watch: Effect.Effect<never> = Microtask.forever(Effect.delay(
     Effect.suspend(() => {
       const [late] = [...this.branches.keys()].flatMap((tx) => {
         const branch = this.branches.get(tx)!
@@ -438,7 +440,7 @@ export class Participants {
       const again = Effect.tapError(
         Effect.sandbox(reported(id, Effect.suspend(once))),
         (cause) =>
-          ++failures % failuresPerWarning !== quietFailures ? Effect.void : Effect.logWarning(
+          ++failures % failuresPerWarning !== quietFailures ? Effect.void : ObservedLog.warning(
             `The ${decision} of ${tx} at ${id} has failed ${failures} times: ${String(Cause.squash(cause))}. ` +
               "It is repeated, and keeps its locks until the participant works again."
           )
@@ -464,7 +466,7 @@ export class Participants {
   private forget(tx: TxId, ids: ReadonlyArray<string>): Effect.Effect<void> {
     const once = (id: string) => reported(id, Effect.suspend(() => this.known.get(id)?.forget?.(tx) ?? Effect.void))
     return Effect.forEach(ids, once, { discard: true }).pipe(
-      Effect.catchAllDefect((defect) => Effect.logWarning(`a participant could not forget ${tx}`, defect))
+      Effect.catchDefect((defect) => ObservedLog.warning(`a participant could not forget ${tx}`, defect))
     )
   }
 }

@@ -7,9 +7,8 @@
  * @internal
  */
 import * as Data from "effect/Data"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Sides from "../../../edition/Sides.js"
 import type { Codec } from "../../../network/Codec.js"
 import { CodecError, encodeSync, Reader, Writer } from "../../../network/Codec.js"
 import * as SchemaChange from "../../../network/SchemaChange.js"
@@ -47,13 +46,13 @@ export const writePayload = (
   if (layout === undefined || !SchemaChange.isDescribed(codec)) return { bytes }
   const { node, participant } = host
   const translator = SchemaChange.translator(codec, layout, { lossless: true })
-  if (Either.isLeft(translator)) {
-    const differences = Sides.left(translator).differences.map(({ after, before, path }) =>
+  if (Result.isFailure(translator)) {
+    const differences = translator.failure.differences.map(({ after, before, path }) =>
       `${path}: ${before} is sent, and ${after} is expected`
     )
     return new Unfit({ culprit: { node, participant, detail: differences.join("; ") } })
   }
-  const translate = Sides.right(translator)
+  const translate = translator.success
   if (translate === undefined) return { bytes, layout: layout.fingerprint }
   try {
     const writer = new Writer()

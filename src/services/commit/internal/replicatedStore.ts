@@ -23,6 +23,7 @@ import {
   union,
   varint
 } from "../../../network/codec/combinators.js"
+import * as OldStream from "../../../old/Stream.js"
 import type { Command, Result, State } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import { apply, idOf, initial } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import type { Reply, Request } from "../../../protocols/two-phase-commit/StoreNode.js"
@@ -197,12 +198,12 @@ export const conclude = (log: Log, transaction: TxId, decision: Decision): Effec
 const execute = (log: Log, command: Command): Effect.Effect<Reply, Transient> =>
   Effect.flatMap(Effect.mapError(log.propose(command), transient), ({ replies, revision }) => {
     const id = idOf(revision)
-    const replyIn = (replies: Result["replies"]) => Option.fromNullable(replies.find(([to]) => to === id)?.[1])
+    const replyIn = (replies: Result["replies"]) => Option.fromNullishOr(replies.find(([to]) => to === id)?.[1])
     return Option.match(replyIn(replies), {
       onSome: Effect.succeed,
       onNone: () =>
         log.watch({ from: revision + 1 }).pipe(
-          Stream.filterMap(({ result }) => replyIn(result.replies)),
+          OldStream.filterMap(({ result }) => replyIn(result.replies)),
           Stream.runHead,
           Effect.mapError(transient),
           Effect.map(Option.getOrThrow) // a watch fails, and never ends

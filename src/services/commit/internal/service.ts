@@ -79,7 +79,7 @@ export const make = (
 
 const resolve = (node: CommitNode, tx: TxId, decision: Decision): Effect.Effect<Reply, CoordinatorUnavailable> =>
   Effect.map(
-    Effect.zipRight(node.compared, insist(node, { _tag: "Resolve", transaction: tx, decision })),
+    Effect.andThen(node.compared, insist(node, { _tag: "Resolve", transaction: tx, decision })),
     (reply): Reply => {
       if (reply._tag === "Resolved" || !orphansOf(node).includes(tx)) return reply
       node.participants.decide(tx, decision)
@@ -90,9 +90,9 @@ const resolve = (node: CommitNode, tx: TxId, decision: Decision): Effect.Effect<
 const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService["outcome"]> => {
   const told = outcomeAtCoordinator(node, tx)
   if (node.settings.member === undefined) return told
-  const logged = Effect.timeoutFail(outcomeInLog(node, tx), {
+  const logged = Effect.timeoutOrElse(outcomeInLog(node, tx), {
     duration: askTimeout,
-    onTimeout: unavailable("NoQuorum")
+    orElse: () => Effect.failSync(unavailable("NoQuorum"))
   })
   return Effect.matchEffect(told, {
     onSuccess: (status): typeof told =>
@@ -117,7 +117,7 @@ const outcomeAtCoordinator = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCo
     if (node.decider === undefined || !isPresumed) return Effect.succeed(said[status])
     // a restarted coordinator may not have heard of it yet, and a log may have forgotten it
     return node.decider.propose({ transaction: tx, decision: "abort", participants: [] }).pipe(
-      Effect.timeoutFail({ duration: askTimeout, onTimeout: unavailable("NoQuorum") }),
+      Effect.timeoutOrElse({ duration: askTimeout, orElse: () => Effect.failSync(unavailable("NoQuorum")) }),
       Effect.flatMap(({ decision }) =>
         decision === "commit"
           ? Effect.succeed(said.committed)
@@ -133,19 +133,19 @@ const outcomeAtCoordinator = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCo
  */
 export const outcomeOfHeld =
   ({ decider }: CommitNode, { outcome }: TwoPhaseCommitService): TwoPhaseCommitService["outcome"] => (tx) =>
-    Effect.catchAll(outcome(tx), (error) => {
+    Effect.catch(outcome(tx), (error) => {
       if (decider === undefined) return error
       const decided = Effect.gen(function*() {
         if (!(yield* decider.decides(tx))) return yield* error
         const { decision } = yield* decider.propose({ transaction: tx, decision: "abort", participants: [] })
         return decision === "commit" ? said.committed : said.aborted
       })
-      return Effect.timeoutFail(decided, { duration: askTimeout, onTimeout: () => error })
+      return Effect.timeoutOrElse(decided, { duration: askTimeout, orElse: () => Effect.fail(error) })
     })
 
 /** Asks the coordinator of a transaction, and repeats a question that was lost. */
 const statusOf = (node: CommitNode, tx: TxId): Effect.Effect<Status, CoordinatorUnavailable> =>
-  Effect.zipRight(node.compared, insist(node, { _tag: "Ask", transaction: tx })).pipe(
+  Effect.andThen(node.compared, insist(node, { _tag: "Ask", transaction: tx })).pipe(
     Effect.timeout(askInterval),
     Effect.retry({ times: Math.ceil(askTimeout / askInterval) }),
     Effect.mapError(unavailable("Unreachable")),

@@ -5,7 +5,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as Durations from "../../../time/Durations.js"
 import type { Decision, TwoPhaseCommitService, TxId } from "../AtomicCommit.js"
 import { type ClusterWide, clusterWideOf } from "./clusterWide.js"
 import { outcomeInLog } from "./fences.js"
@@ -35,7 +36,7 @@ export const takeOver = (node: CommitNode, outcome: TwoPhaseCommitService["outco
         // the log keeps a commit as long as a participant holds it
         if (status !== "Pending") yield* conclude(tx, status === "Committed" ? "commit" : "abort")
       }))
-    return Effect.forever(Effect.gen(function*() {
+    return Microtask.forever(Effect.gen(function*() {
       ages = aged(ages, yield* Effect.orElseSucceed(branches("stale"), () => []))
       const left = [...ages].flatMap(([tx, age]) => age > looks ? [tx] : [])
       if (left.length > 0) yield* Effect.forEach(left, end, { concurrency, discard: true })

@@ -3,11 +3,12 @@
  *
  * @internal
  */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { NodeId } from "../../../core/NodeId.js"
-import * as Callers from "../../../edition/Callers.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { otherLifetime } from "../../../protocols/two-phase-commit/internal/epochs.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
@@ -36,7 +37,7 @@ class Awaited<A, E = never> {
   private resume: ((result: Effect.Effect<A, E>) => void) | undefined = undefined
 
   /** The fiber may wait again after an interruption. */
-  readonly wait: Effect.Effect<A, E> = Callers.callback((resume) => {
+  readonly wait: Effect.Effect<A, E> = Microtask.callback((resume) => {
     if (this.result === undefined) this.resume = resume
     else resume(this.result)
   })
@@ -110,7 +111,7 @@ export class Runs {
     const find = () =>
       work.find(({ node }) => node !== this.node.settings.node && !this.elsewhere.isReachable(node))?.node
     if (find() === undefined) return Effect.succeed(undefined)
-    const patience = Math.min(reachTimeout, Duration.toMillis(prepareTimeout))
+    const patience = Math.min(reachTimeout, clampedMillis(prepareTimeout))
     return Effect.map(
       Effect.timeoutOption(Effect.repeat(pause, { until: () => find() === undefined }), patience),
       find
@@ -145,7 +146,7 @@ export class Runs {
             if (isPatient) this.ending.set(tx, ended)
             const voteTimeout = options.prepareTimeout === undefined
               ? undefined
-              : Duration.toMillis(options.prepareTimeout)
+              : clampedMillis(options.prepareTimeout)
             this.node.unsafeAsk({ _tag: "Begin", transaction: tx, work, voteTimeout }, (reply) => {
               completion.end(
                 completionOf(this.node, tx, withSilent(this.node, tx, work, reply), work.map(({ node }) => node)) ??
@@ -153,7 +154,7 @@ export class Runs {
               )
             })
             const concluded = Effect.flatMap(Effect.exit(restore(completion.wait)), (first): Completion => {
-              if (Exit.isInterrupted(first)) return this.leave(tx, completion.wait)
+              if (Exit.hasInterrupts(first)) return this.leave(tx, completion.wait)
               return Effect.flatMap(first, (outcome) => {
                 if (outcome === undefined) return restore(this.begin(work, options))
                 // each such vote tells the lifetime of one node
@@ -194,14 +195,14 @@ export class Runs {
 
   /** Waits until all participants have committed, and warns if that takes longer than their votes may. */
   private carriedOut(tx: TxId, ended: Awaited<void>, options: RunOptions): Effect.Effect<void> {
-    const millis = Duration.toMillis(options.prepareTimeout ?? this.node.settings.config.voteTimeout ?? 5_000)
+    const millis = clampedMillis(options.prepareTimeout ?? this.node.settings.config.voteTimeout ?? 5_000)
     const warning = () =>
-      Effect.logWarning(
+      ObservedLog.warning(
         `${tx} is committed, but a participant has not confirmed it within ${millis} ms. Its caller waits until it does.`
       )
     return Effect.flatMap(
       Effect.timeoutOption(Effect.interruptible(ended.wait), millis),
-      (inTime) => inTime._tag === "Some" ? Effect.void : Effect.zipRight(warning(), ended.wait)
+      (inTime) => inTime._tag === "Some" ? Effect.void : Effect.andThen(warning(), ended.wait)
     )
   }
 
@@ -225,21 +226,21 @@ const epochOf = (node: CommitNode): Effect.Effect<number, CoordinatorUnavailable
     if (state !== undefined) return Effect.succeed(state.epoch)
     return node.events.isOver
       ? Effect.fail(new CoordinatorUnavailable({ reason: "Stopped" }))
-      : Effect.zipRight(pause, epochOf(node))
+      : Effect.andThen(pause, epochOf(node))
   })
 
 /** The epoch for a new id. After a crash, the node repeats an epoch that was not durable. So does an older copy. */
 const durableEpochOf = (node: CommitNode): Effect.Effect<number, CoordinatorUnavailable> =>
   Effect.suspend(() => {
-    if (!node.hasCompared()) return Effect.zipRight(node.compared, durableEpochOf(node))
+    if (!node.hasCompared()) return Effect.andThen(node.compared, durableEpochOf(node))
     const state = node.state()
     if (state?.isOpen === true) return Effect.succeed(state.epoch)
     return Effect.flatMap(epochOf(node), (epoch) => {
       if (node.state()?.isOpen === true) return durableEpochOf(node)
       // the answer waits for the disk
       const transaction = TxIds.make(node.settings.node, epoch, TxIds.firstAlone)
-      const written = Effect.catchAll(ask(node, { _tag: "Ask", transaction }), () => pause)
-      return Effect.zipRight(written, durableEpochOf(node))
+      const written = Effect.catch(ask(node, { _tag: "Ask", transaction }), () => pause)
+      return Effect.andThen(written, durableEpochOf(node))
     })
   })
 

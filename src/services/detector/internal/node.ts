@@ -3,7 +3,6 @@
  *
  * @internal
  */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Queue from "effect/Queue"
@@ -11,9 +10,12 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
 import * as NodeId from "../../../core/NodeId.js"
-import * as Callers from "../../../edition/Callers.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import { buildFresh } from "../../../fibers/Instances.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import type { Network } from "../../../network/Network.js"
 import * as Node from "../../../node/ProtocolNode.js"
+import * as OldStream from "../../../old/Stream.js"
 import type { Detector, DetectorWords, Event, Request } from "../../../protocols/failure-detector/Detector.js"
 import * as Heartbeat from "../../../protocols/failure-detector/Heartbeat.js"
 import * as Storage from "../../../storage/Storage.js"
@@ -35,8 +37,8 @@ export const decide = (options: TimeoutOptions) => {
   const node = NodeId.make(options.node)
   if (!nodes.includes(node)) throw new RangeError(`failure detector: node ${JSON.stringify(node)} is not among nodes`)
   if (new Set(nodes).size < nodes.length) throw new RangeError("failure detector: a node is listed twice")
-  const usual = Heartbeat.usual(Math.round(Duration.toMillis(options.interval ?? 1_000)))
-  const timeout = options.timeout === undefined ? usual.timeout : Math.ceil(Duration.toMillis(options.timeout))
+  const usual = Heartbeat.usual(Math.round(clampedMillis(options.interval ?? 1_000)))
+  const timeout = options.timeout === undefined ? usual.timeout : Math.ceil(clampedMillis(options.timeout))
   const place: Place = { node, nodes, cluster: "synod/failure-detector", seed: options.seed }
   return { ...usual, timeout, place }
 }
@@ -61,7 +63,7 @@ export const detect = <P extends DetectorWords>(
       host.node?.unsafeRequest({ _tag, node: other }, () => {})
     const publish = (next: View): void => {
       view = next
-      for (const listener of listeners) Queue.unsafeOffer(listener, undefined)
+      for (const listener of listeners) Queue.offerUnsafe(listener, undefined)
     }
     const see = (state: P["state"]): void => {
       const watched: Array<NodeId.NodeId> = []
@@ -79,7 +81,7 @@ export const detect = <P extends DetectorWords>(
       ) return
       publish({ ...view, nodes: [node, ...watched], suspected })
     }
-    const services = yield* Layer.build(Layer.merge(ActorSystem.layerLocal({ node }), Storage.layerMemory))
+    const services = yield* buildFresh(Layer.merge(ActorSystem.layerLocal({ node }), Storage.layerMemory))
     host.node = yield* Node.make<P>({
       protocol,
       node,
@@ -102,16 +104,19 @@ export const detect = <P extends DetectorWords>(
         ask(isWanted ? "Watch" : "Forget", other)
       })
     /** A listener has at most one waiting signal, so a slow one skips views. */
-    const views: Stream.Stream<View, Unavailable> = Stream.unwrapScoped(Effect.gen(function*() {
+    const views: Stream.Stream<View, Unavailable> = Stream.unwrap(Effect.gen(function*() {
       const stopped = Stream.fail(new Unavailable({ reason: "Stopped" }))
       if (isStopped) return stopped
-      const signals = yield* Effect.acquireRelease(Queue.sliding<void>(1), Queue.shutdown)
+      const signals = yield* Effect.acquireRelease(
+        Microtask.queue<void>({ capacity: 1, strategy: "sliding" }),
+        Queue.shutdown
+      )
       yield* Effect.acquireRelease(
         Effect.sync(() => listeners.add(signals)),
         () => Effect.sync(() => listeners.delete(signals))
       )
-      Queue.unsafeOffer(signals, undefined)
-      const whileRunning = Stream.takeWhile(Callers.returningStream(Stream.fromQueue(signals)), () => !isStopped)
+      Queue.offerUnsafe(signals, undefined)
+      const whileRunning = Stream.takeWhile(Stream.fromQueue(signals), () => !isStopped)
       return Stream.concat(Stream.map(whileRunning, () => view), stopped)
     }))
     return {
@@ -128,7 +133,7 @@ export const detect = <P extends DetectorWords>(
             ? "suspected"
             : "trusted"
         ),
-      changes: Stream.mapConcat(Stream.mapAccum(views, new Set<NodeId.NodeId>(), edges), (events) => events),
+      changes: OldStream.mapConcat(OldStream.mapAccum(views, new Set<NodeId.NodeId>(), edges), (events) => events),
       watch: (other) => want(other, true),
       forget: (other) => want(other, false),
       setRemoved: (isRemoved) =>

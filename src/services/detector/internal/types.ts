@@ -1,7 +1,7 @@
 /** The interface of a failure detector, with its options. */
-import * as Duration from "effect/Duration"
-import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import type * as Stream from "effect/Stream"
 import type * as NodeId from "../../../core/NodeId.js"
 import type { Event, Opinion } from "../../../protocols/failure-detector/Detector.js"
 import type { Unavailable } from "../../consensus/ReplicatedStateMachine.js"
@@ -73,7 +73,7 @@ export interface Options {
    * The time between two heartbeats, or between two probes of SWIM. Defaults to 1 second. On a `ClusterNode`, a
    * detector whose options set no time takes 0.4 times the node's `lostAfter`.
    */
-  readonly interval?: Duration.DurationInput | undefined
+  readonly interval?: Duration.Input | undefined
   /** The seed of random choices. Defaults to a seed from Effect's Random. */
   readonly seed?: number | undefined
 }
@@ -87,5 +87,5 @@ export interface TimeoutOptions extends Options {
    * How long a node may be silent before it is suspected. Defaults to 1.9 intervals. During the last 0.3 intervals, the
    * detector asks this node and three others.
    */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
 }

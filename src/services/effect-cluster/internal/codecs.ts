@@ -14,7 +14,7 @@ import * as Messages from "./messages.js"
 import * as Runners from "./runners.js"
 import * as Tables from "./tables.js"
 
-const { Array, Boolean, Literal, Number, String, Struct, TaggedStruct, UndefinedOr, Union } = Schema
+const { Array, Boolean, Number, String, Struct, TaggedStruct, UndefinedOr } = Schema
 
 /** A part of a state that is a large map. */
 type Part<A> = ReturnType<typeof persistentMap<A>>
@@ -68,13 +68,13 @@ const present: Codec<true> = { encode: () => {}, decode: () => true, digest: () 
 
 // ---- runners
 
-const runner: Schema.Schema<Runners.Runner> = Struct({
+const runner: Schema.Codec<Runners.Runner> = Struct({
   beat: Number,
   lease: Number,
   registration: UndefinedOr(Struct({ at: Number, machine: Number, runner: String, isHealthy: Boolean }))
 })
 
-const runnerCommand: Schema.Schema<Runners.Command> = Union(
+const runnerCommand: Schema.Codec<Runners.Command> = Schema.Union([
   TaggedStruct("Register", { address: String, lease: Number, runner: String, isHealthy: Boolean }),
   TaggedStruct("Unregister", { address: String, known: Number }),
   TaggedStruct("SetHealth", { address: String, isHealthy: Boolean }),
@@ -82,9 +82,9 @@ const runnerCommand: Schema.Schema<Runners.Command> = Union(
   TaggedStruct("Refresh", { address: String, lease: Number }),
   TaggedStruct("Release", { address: String, shard: UndefinedOr(String), known: Number }),
   TaggedStruct("Expire", { address: String, beat: Number })
-)
+])
 
-const runnerResult: Schema.Schema<Runners.Result> = Struct({
+const runnerResult: Schema.Codec<Runners.Result> = Struct({
   revision: Number,
   shards: Array(String),
   machine: UndefinedOr(Number)
@@ -119,12 +119,12 @@ const sent = {
   heldBy: UndefinedOr(String)
 }
 
-const request: Schema.Schema<Tables.Request> = Struct({
+const request: Schema.Codec<Tables.Request> = Struct({
   at: Number,
   since: Number,
   ...sent,
   replies: Array(Struct({ id: String, sequence: UndefinedOr(Number), isAcknowledged: Boolean, body: String })),
-  controls: Array(Struct({ kind: Literal("AckChunk", "Interrupt"), at: Number, envelope: String })),
+  controls: Array(Struct({ kind: Schema.Literals(["AckChunk", "Interrupt"]), at: Number, envelope: String })),
   isSuspended: Boolean,
   place: UndefinedOr(Number)
 })
@@ -143,11 +143,11 @@ const reply = TaggedStruct("Reply", {
 })
 
 // over PBFT the unions can get members only at their end
-const messageCommand: Schema.Schema<Messages.Command> = Union(
+const messageCommand: Schema.Codec<Messages.Command> = Schema.Union([
   TaggedStruct("Save", content),
   TaggedStruct("Control", {
     id: String,
-    kind: Literal("AckChunk", "Interrupt"),
+    kind: Schema.Literals(["AckChunk", "Interrupt"]),
     reply: UndefinedOr(String),
     envelope: String
   }),
@@ -158,12 +158,12 @@ const messageCommand: Schema.Schema<Messages.Command> = Union(
   submit,
   TaggedStruct("Sweep", { place: Number, resultPlace: Number, revision: Number }),
   TaggedStruct("Part", { message: String, number: Number, text: String }),
-  TaggedStruct("Join", { count: Number, command: Union(submit, reply) }),
+  TaggedStruct("Join", { count: Number, command: Schema.Union([submit, reply]) }),
   TaggedStruct("Tick", { minute: Number }),
   TaggedStruct("KeepKeys", { bytes: Number, minutes: Number })
-)
+])
 
-const messageResult: Schema.Schema<Messages.Result> = Union(
+const messageResult: Schema.Codec<Messages.Result> = Schema.Union([
   TaggedStruct("Done", {}),
   TaggedStruct("Duplicate", { original: String, reply: UndefinedOr(String) }),
   TaggedStruct("Full", { bytes: Number }),
@@ -173,7 +173,7 @@ const messageResult: Schema.Schema<Messages.Result> = Union(
   TaggedStruct("TooManyKeys", {}),
   TaggedStruct("TooManySignals", {}),
   TaggedStruct("SignalsDropped", { count: Number, key: String })
-)
+])
 
 const ids: Part<true> = persistentMap(present)
 

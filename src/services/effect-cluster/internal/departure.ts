@@ -9,25 +9,25 @@
  *
  * @internal
  */
-import { EntityNotAssignedToRunner } from "@effect/cluster/ClusterError"
-import { CurrentAddress } from "@effect/cluster/Entity"
-import type { EntityAddress } from "@effect/cluster/EntityAddress"
-import { makeRequest } from "@effect/cluster/Envelope"
-import type { IncomingRequest } from "@effect/cluster/Message"
-import { OutgoingRequest } from "@effect/cluster/Message"
-import type { MessageStorage } from "@effect/cluster/MessageStorage"
-import { Sharding } from "@effect/cluster/Sharding"
-import { type Generator, Snowflake } from "@effect/cluster/Snowflake"
-import * as Headers from "@effect/platform/Headers"
-import * as Rpc from "@effect/rpc/Rpc"
-import { fiberIdTransientInterrupt } from "@effect/rpc/RpcServer"
 import * as Cause from "effect/Cause"
+import { EntityNotAssignedToRunner } from "effect/cluster/ClusterError"
+import { CurrentAddress } from "effect/cluster/Entity"
+import type { EntityAddress } from "effect/cluster/EntityAddress"
+import { makeRequest } from "effect/cluster/Envelope"
+import { type IncomingRequest, OutgoingRequest } from "effect/cluster/Message"
+import type { MessageStorage } from "effect/cluster/MessageStorage"
+import { Sharding } from "effect/cluster/Sharding"
+import { type Generator, Snowflake } from "effect/cluster/Snowflake"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as HashSet from "effect/HashSet"
+import * as Headers from "effect/http/Headers"
 import * as Option from "effect/Option"
-import { shielded } from "../../../edition/Waits.js"
+import * as Rpc from "effect/rpc/Rpc"
+import { fiberIdTransientInterrupt } from "effect/rpc/RpcServer"
+import * as Microtask from "../../../fibers/Microtask.js"
+import { shielded } from "../../../fibers/Waits.js"
 import type { ConsensusService } from "../../consensus/ReplicatedStateMachine.js"
 import { isStopping } from "./retry.js"
 import type { AnyRpc } from "./rpc.js"
@@ -54,12 +54,12 @@ export const redirect = (calls: RemoteCalls): Effect.Effect<void> =>
 const againMillis = 10
 
 /** Repeats `unregister` until the calls have ended. It misses a call that has not registered its handler yet. */
-const untilEnded = (unregister: Effect.Effect<void>, calls: ReadonlyArray<Effect.Latch>): Effect.Effect<void> =>
-  calls.length === 0 ? unregister : Effect.zipRight(
+const untilEnded = (unregister: Effect.Effect<void>, calls: ReadonlyArray<Microtask.Latch>): Effect.Effect<void> =>
+  calls.length === 0 ? unregister : Effect.andThen(
     unregister,
     Effect.raceFirst(
       Effect.interruptible(Effect.forEach(calls, (ended) => ended.await, { discard: true })),
-      Effect.interruptible(Effect.forever(Effect.delay(unregister, againMillis)))
+      Effect.interruptible(Microtask.forever(Effect.delay(unregister, againMillis)))
     )
   )
 
@@ -70,18 +70,18 @@ const untilEnded = (unregister: Effect.Effect<void>, calls: ReadonlyArray<Effect
  * read and the next one, without messages.
  */
 export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage => {
-  let hasRefused = Effect.unsafeMakeLatch()
+  let hasRefused = new Microtask.Latch()
   let isNextReadSkipped = false
   const skipReads = Effect.suspend(() => {
     isNextReadSkipped = true
     const ofPresentRead = hasRefused // it stays open, because that read may not wait for it yet
-    hasRefused = Effect.unsafeMakeLatch()
+    hasRefused = new Microtask.Latch()
     return ofPresentRead.open
   })
 
   const register = <R extends AnyRpc>(message: IncomingRequest<R>, { isShutdown }: Sharding["Type"]) => {
     const { address, requestId } = message.envelope
-    const ended = Effect.unsafeMakeLatch()
+    const ended = new Microtask.Latch()
     // the runners of several clusters may share a consensus
     const end = Effect.all([skipReads, untilEnded(storage.unregisterReplyHandler(requestId), [ended])]).pipe(
       Effect.whenEffect(isShutdown),
@@ -129,7 +129,7 @@ export const withMovedShards = (storage: Storage): Storage => {
   const releasesOf = (shard: EntityAddress["shardId"]) => releases.get(shard.toString()) ?? 0
   const releasesBefore = new WeakMap<object, number>()
   /** The calls that wait for a local reply, with their shards. Each latch opens at the end of its call. */
-  const waiting = new Map<Effect.Latch, string>()
+  const waiting = new Map<Microtask.Latch, string>()
   return {
     ...storage,
     saveRequest: (message) =>
@@ -144,7 +144,7 @@ export const withMovedShards = (storage: Storage): Storage => {
         return untilEnded(storage.unregisterShardReplyHandlers(shard), calls)
       }),
     registerReplyHandler: (message) =>
-      Effect.acquireUseRelease(Effect.makeLatch(), (ended) => {
+      Effect.acquireUseRelease(Effect.sync(() => new Microtask.Latch()), (ended) => {
         const { address } = message.envelope
         waiting.set(ended, address.shardId.toString())
         const hasMoved = (releasesBefore.get(message) ?? Infinity) < releasesOf(address.shardId)
@@ -187,13 +187,13 @@ export const withoutFalseInterrupts = (
     ...storage,
     saveRequest: (message) =>
       Effect.tap(storage.saveRequest(message), (result) =>
-        Effect.withFiberRuntime<void>((fiber) => {
+        Effect.withFiber<void>((fiber) => {
           if (!lastSent.has(fiber)) fiber.addObserver(onExitOf(fiber))
           lastSent.set(fiber, result._tag === "Duplicate" ? result.originalId : message.envelope.requestId)
           return Effect.void
         })),
     saveEnvelope: (message) =>
-      Effect.contextWithEffect((services: Context.Context<never>) => {
+      Effect.contextWith((services: Context.Context<never>) => {
         const { _tag, requestId } = message.envelope
         const save = storage.saveEnvelope(message)
         if (_tag !== "Interrupt") return save
@@ -236,7 +236,7 @@ export const withResumptions = (storage: Storage, ids: Generator["Type"]): Stora
   return {
     ...storage,
     requestIdForPrimaryKey: (key) =>
-      Effect.contextWithEffect((services: Context.Context<never>) => {
+      Effect.contextWith((services: Context.Context<never>) => {
         const { address, tag } = key
         const isResume = tag === Resume._tag && workflowOf({ address, payload: undefined }) !== undefined
         if (!isResume) return storage.requestIdForPrimaryKey(key)

@@ -7,8 +7,8 @@
  *
  * @internal
  */
-import type { CurrentAddress } from "@effect/cluster/Entity"
-import type { Sharding } from "@effect/cluster/Sharding"
+import type { CurrentAddress } from "effect/cluster/Entity"
+import type { Sharding } from "effect/cluster/Sharding"
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -26,7 +26,9 @@ import { isRequest } from "../../../actor/internal/DeclaredFailures.js"
 import { Delivery, Note } from "../../../actor/internal/Envelope.js"
 import { RemoteAsker } from "../../../actor/internal/fiber.js"
 import { CLOSED } from "../../../actor/internal/Status.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import * as Durations from "../../../time/Durations.js"
 import { isByServer } from "./departure.js"
 import * as Occupancy from "./occupancy.js"
 
@@ -71,9 +73,9 @@ export const make = <E>(
     yield* Effect.addFinalizer(() => system.stop(actor, { within: isOverdue ? 0 : undefined }))
 
     const pending = new Set<Pending>()
-    const isSettled = Effect.unsafeMakeLatch(true)
-    const remove = (one: Pending) => pending.delete(one) && pending.size === 0 && isSettled.unsafeOpen()
-    const isNeeded = Effect.unsafeMakeLatch(false)
+    const isSettled = new Microtask.Latch(true)
+    const remove = (one: Pending) => pending.delete(one) && pending.size === 0 && isSettled.openUnsafe()
+    const isNeeded = new Microtask.Latch(false)
     let nextStart = yield* Deferred.make<void>()
     let isProgressing = true
 
@@ -87,30 +89,30 @@ export const make = <E>(
         actor = next
         nextStart = laterStart
         isProgressing = false
-        isNeeded.unsafeClose()
+        isNeeded.closeUnsafe()
         for (const one of pending) offer(cellOf(actor), one)
-        Deferred.unsafeDone(started, Exit.void)
+        Deferred.doneUnsafe(started, Exit.void)
       })
     })
     // without an actor system, persisted messages wait until the entity stops, and stay in the storage
-    const replacer = yield* Effect.forever(replace).pipe(
+    const replacer = yield* Microtask.forever(replace).pipe(
       Effect.tapError((closing) => Deferred.die(nextStart, closing)),
       Effect.flip,
       Effect.interruptible,
-      Effect.forkScoped
+      Microtask.forkScoped
     )
 
     const ask = (request: Tagged & AnyRequest): Effect.Effect<unknown, unknown> =>
       Effect.suspend(() => {
         const ref = actor as ActorRef.ActorRef<Tagged> // the layer has compared the types
         if (cellOf(actor).accepting) return ActorRef.ask(ref, request, { timeout: Duration.infinity })
-        const started = Deferred.await(nextStart)
-        isNeeded.unsafeOpen()
-        return Effect.zipRight(started, ask(request))
+        const started = Microtask.awaitDeferred(nextStart)
+        isNeeded.openUnsafe()
+        return Effect.andThen(started, ask(request))
       })
 
     const deliver: Deliver = (message, entered) =>
-      Effect.async<unknown, unknown>((resume) => {
+      Microtask.callback<unknown, unknown>((resume) => {
         const one: Pending = {
           message,
           asker: new RemoteAsker(),
@@ -123,9 +125,9 @@ export const make = <E>(
           }
         }
         pending.add(one)
-        isSettled.unsafeClose()
+        isSettled.closeUnsafe()
         if (cellOf(actor).accepting) offer(cellOf(actor), one)
-        else isNeeded.unsafeOpen()
+        else isNeeded.openUnsafe()
         return Effect.sync(() => {
           remove(one)
           one.asker.leave()
@@ -157,7 +159,7 @@ const makeTell = (deliver: Deliver, occupy: Effect.Effect<boolean>, closing: Eff
     const runFork = yield* FiberSet.runtime(deliveries)()
     yield* Effect.addFinalizer(() =>
       Effect.flatMap(FiberSet.size(deliveries), (lost) =>
-        lost === 0 ? Effect.void : Effect.logWarning(
+        lost === 0 ? Effect.void : ObservedLog.warning(
           `ActorEntity: an entity had to stop before it had handled ${lost} messages that are not persisted. ` +
             "Annotate them with Persisted, or raise entityTerminationTimeout"
         ))
@@ -167,17 +169,17 @@ const makeTell = (deliver: Deliver, occupy: Effect.Effect<boolean>, closing: Eff
       refusal = Effect.die(error)
       return FiberSet.clear(deliveries)
     }
-    yield* Effect.forkScoped(Effect.interruptible(Effect.flatMap(closing, refuse)))
+    yield* Microtask.forkScoped(Effect.interruptible(Effect.flatMap(closing, refuse)))
 
     const tell = (message: Tagged): Effect.Effect<void> => {
-      const hasEntered = Effect.unsafeMakeLatch()
-      const delivery = runFork(Effect.interruptible(Effect.ignore(deliver(message, () => hasEntered.unsafeOpen()))))
-      delivery.addObserver(() => hasEntered.unsafeOpen())
+      const hasEntered = new Microtask.Latch()
+      const delivery = runFork(Effect.interruptible(Effect.ignore(deliver(message, () => hasEntered.openUnsafe()))))
+      delivery.addObserver(() => hasEntered.openUnsafe())
       return hasEntered.await.pipe(
-        Effect.zipRight(Effect.flatMap(occupy, (isOccupied) => isOccupied ? Effect.void : delivery.await)),
+        Effect.andThen(Effect.flatMap(occupy, (isOccupied) => isOccupied ? Effect.void : delivery.await)),
         Effect.flatMap(() => refusal ?? Effect.void),
         Effect.onInterrupt(() =>
-          Effect.zipRight(Effect.fiberIdWith((id) => delivery.interruptAsFork(id)), delivery.await)
+          Effect.andThen(Effect.fiberIdWith((id) => delivery.interruptAsFork(id)), delivery.await)
         )
       )
     }
@@ -204,7 +206,7 @@ const hasWork = ({ current, halt, mailbox, notes }: Cell): boolean =>
 
 /** Returns when the present entries of the mailbox were handled or disposed of. */
 const endOfMailbox = (cell: Cell): Effect.Effect<void> =>
-  Effect.async<void>((resume) => {
+  Microtask.callback<void>((resume) => {
     if (hasWork(cell)) cell.note(new Note(constUndefined, () => resume(Effect.void)))
     else resume(Effect.void)
   })
@@ -213,7 +215,7 @@ const endOfMailbox = (cell: Cell): Effect.Effect<void> =>
 const reportStop = ({ _tag }: Tagged, delivery: Effect.Effect<unknown, unknown>): Effect.Effect<unknown, unknown> =>
   Effect.tapError(delivery, (error) =>
     error instanceof ActorTerminated && error.reason._tag === "Stopped"
-      ? Effect.logWarning(`ActorEntity: ${_tag} is not handled again: ${error.message}`)
+      ? ObservedLog.warning(`ActorEntity: ${_tag} is not handled again: ${error.message}`)
       : Effect.void)
 
 /** `spawn` returns cells. */
@@ -221,12 +223,12 @@ const cellOf = (ref: Ref): Cell => ref as unknown as Cell
 
 /** Repeats a start until `initial` succeeds. Fails when the actor system closes. */
 const persistently = <E>(spawn: Effect.Effect<Ref, E>): Effect.Effect<Ref, SpawnError> =>
-  Effect.catchAll(spawn, (error) =>
+  Effect.catch(spawn, (error) =>
     error instanceof SpawnError && error.reason === "SystemClosing"
       ? Effect.fail(error)
-      : Effect.logError("the actor of an entity could not start, and is tried again", error).pipe(
-        Effect.zipRight(Durations.sleep(pauseMillis)),
-        Effect.zipRight(persistently(spawn))
+      : ObservedLog.error("the actor of an entity could not start, and is tried again", error).pipe(
+        Effect.andThen(Durations.sleep(pauseMillis)),
+        Effect.andThen(persistently(spawn))
       ))
 
 const offer = (cell: Cell, one: Pending): void => {

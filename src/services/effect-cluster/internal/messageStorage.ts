@@ -6,18 +6,23 @@
  *
  * @internal
  */
-import { PersistenceError } from "@effect/cluster/ClusterError"
-import { CurrentAddress } from "@effect/cluster/Entity"
-import type { Encoded, MessageStorage, SaveResult } from "@effect/cluster/MessageStorage"
-import { makeEncoded, SaveResultEncoded } from "@effect/cluster/MessageStorage"
-import { ShardId } from "@effect/cluster/ShardId"
-import { Generator, Snowflake } from "@effect/cluster/Snowflake"
+import { PersistenceError } from "effect/cluster/ClusterError"
+import { CurrentAddress } from "effect/cluster/Entity"
+import {
+  type Encoded,
+  makeEncoded,
+  type MessageStorage,
+  type SaveResult,
+  SaveResultEncoded
+} from "effect/cluster/MessageStorage"
+import { ShardId } from "effect/cluster/ShardId"
+import { Generator, Snowflake } from "effect/cluster/Snowflake"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import { join } from "../../../core/Names.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Durations from "../../../time/Durations.js"
 import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
 import { Consensus } from "../../consensus/ReplicatedStateMachine.js"
 import { messagesMachine } from "./codecs.js"
@@ -38,7 +43,7 @@ import { isSuspension, parentOf, workflowKey, workflowOf } from "./workflows.js"
 
 type Envelope = Parameters<Encoded["saveEnvelope"]>[0]["envelope"]
 type Reply = Parameters<Encoded["saveReply"]>[0]
-type Delivery = Effect.Effect.Success<ReturnType<Encoded["unprocessedMessages"]>>[number]
+type Delivery = Effect.Success<ReturnType<Encoded["unprocessedMessages"]>>[number]
 type Address = Parameters<Encoded["resetAddress"]>[0]
 
 /** A message that its entity has not finished after this time is delivered again. */
@@ -62,7 +67,7 @@ class Deliveries {
 
   answer<A, E>(request: string, store: Effect.Effect<A, E>): Effect.Effect<A, E> {
     const mark = (status: "storing" | "stored") => Effect.sync(() => void this.answers.set(request, status))
-    return Effect.ensuring(Effect.zipRight(mark("storing"), store), mark("stored"))
+    return Effect.ensuring(Effect.andThen(mark("storing"), store), mark("stored"))
   }
 
   beginRead(): void {
@@ -119,7 +124,7 @@ const isSuspended = (reply: Reply): boolean =>
   reply._tag === "WithExit" && reply.exit._tag === "Success" && isSuspension(reply.exit.value)
 
 /** A second tag with the key of `WorkflowInstance`, because this package does not depend on @effect/workflow. */
-const Workflow = Context.GenericTag<{ readonly workflow: { readonly name: string }; readonly executionId: string }>(
+const Workflow = Context.Service<{ readonly workflow: { readonly name: string }; readonly executionId: string }>(
   "@effect/workflow/WorkflowEngine/WorkflowInstance"
 )
 
@@ -161,7 +166,7 @@ const commandOf = (
 const readReply = (body: string): Reply => JSON.parse(body) as Reply
 const readDelivery = ({ envelope, reply }: Waiting): Delivery => ({
   envelope: JSON.parse(envelope) as Envelope,
-  lastSentReply: Option.map(Option.fromNullable(reply), readReply)
+  lastSentReply: Option.map(Option.fromNullishOr(reply), readReply)
 })
 
 const fail = (message: string): Effect.Effect<never, PersistenceError> =>
@@ -191,7 +196,7 @@ const savedOf = (
     case "Duplicate":
       return Effect.succeed(SaveResultEncoded.Duplicate({
         originalId: Snowflake(result.original),
-        lastReceivedReply: Option.map(Option.fromNullable(result.reply), readReply)
+        lastReceivedReply: Option.map(Option.fromNullishOr(result.reply), readReply)
       }))
     case "Evicted":
       return Effect.succeed(SaveResultEncoded.Duplicate({
@@ -298,7 +303,7 @@ const encodedOf = (
       ).pipe((saving) => reply._tag === "Chunk" ? saving : deliveries.answer(reply.requestId, saving)),
     clearReplies: (id) => waitInEntity(Effect.asVoid(propose(() => ({ _tag: "Reset", id: String(id) })))),
     requestIdForPrimaryKey: (key) =>
-      Effect.map(read(({ keys }) => keys.get(key)), (id) => Option.map(Option.fromNullable(id), Snowflake)),
+      Effect.map(read(({ keys }) => keys.get(key)), (id) => Option.map(Option.fromNullishOr(id), Snowflake)),
     repliesFor: (ids) =>
       Effect.map(
         repliesOf(ids, ({ isAcknowledged }) => !isAcknowledged),

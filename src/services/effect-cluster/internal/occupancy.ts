@@ -7,14 +7,14 @@
  *
  * @internal
  */
-import { CurrentAddress } from "@effect/cluster/Entity"
-import { IncomingRequest } from "@effect/cluster/Message"
-import { Sharding } from "@effect/cluster/Sharding"
-import * as Headers from "@effect/platform/Headers"
-import * as Rpc from "@effect/rpc/Rpc"
+import { CurrentAddress } from "effect/cluster/Entity"
+import { IncomingRequest } from "effect/cluster/Message"
+import { Sharding } from "effect/cluster/Sharding"
 import * as Effect from "effect/Effect"
+import * as Headers from "effect/http/Headers"
 import * as Option from "effect/Option"
-import { makeMutex } from "../../../edition/Waits.js"
+import * as Rpc from "effect/rpc/Rpc"
+import { makeMutex } from "../../../fibers/Waits.js"
 
 /** The request that a busy entity sends to itself. It never leaves its runner. */
 export const Occupy = Rpc.make("synod/ActorEntity/Occupy")
@@ -51,7 +51,7 @@ export const make = (
       ))
     const untilIdle: Effect.Effect<void> = Effect.suspend(() => {
       isOccupied = isBusy()
-      return isOccupied ? Effect.zipRight(progress, untilIdle) : Effect.void
+      return isOccupied ? Effect.andThen(progress, untilIdle) : Effect.void
     })
     const alone = makeMutex()
     return {

@@ -7,7 +7,9 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import * as Durations from "../../../time/Durations.js"
 import type { OutcomeUnknown, Replica } from "../../consensus/ReplicatedStateMachine.js"
 import { Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import { isYoung } from "./digests.js"
@@ -43,7 +45,7 @@ const sweepMillis = 60_000
  * After a start on data with other Schemas, the consensus refuses new commands until it has met each member, or for at
  * most 10 seconds.
  */
-const untilMet = Schedule.intersect(Schedule.spaced(250), Schedule.recurs(60))
+const untilMet = Schedule.max([Schedule.spaced(250), Schedule.recurs(60)])
 
 export const make = (
   replica: Messages,
@@ -92,15 +94,15 @@ export const make = (
         if (result._tag !== "SignalsDropped") return Effect.succeed(result)
         const warning = `ClusterStorage needs room, and has dropped ${result.count} signals whose workflows have not ` +
           `started in ${signalDays} days, such as ${result.key}. Send them again if those workflows still start`
-        return Effect.zipRight(Effect.logWarning(warning), store(command))
+        return Effect.andThen(ObservedLog.warning(warning), store(command))
       })
 
     yield* Effect.ignore(sweep({ propose, read: replica.read })).pipe(
-      Effect.catchAllDefect((defect) => Effect.logWarning("ClusterStorage could not sweep, and tries again", defect)),
-      Effect.zipRight(Durations.sleep(1_000)),
-      Effect.forever,
+      Effect.catchDefect((defect) => ObservedLog.warning("ClusterStorage could not sweep, and tries again", defect)),
+      Effect.andThen(Durations.sleep(1_000)),
+      Microtask.forever,
       Effect.interruptible,
-      Effect.forkScoped
+      Microtask.forkScoped
     )
     return { maxBytes, propose, stateBytes, store }
   })

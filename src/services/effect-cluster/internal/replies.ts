@@ -6,16 +6,15 @@
  *
  * @internal
  */
-import type { MalformedMessage, PersistenceError } from "@effect/cluster/ClusterError"
-import { Uninterruptible } from "@effect/cluster/ClusterSchema"
-import { AckChunk, Interrupt } from "@effect/cluster/Envelope"
-import type { Incoming } from "@effect/cluster/Message"
-import { IncomingEnvelope, IncomingRequest } from "@effect/cluster/Message"
-import type { MessageStorage } from "@effect/cluster/MessageStorage"
-import type { ReplyEncoded } from "@effect/cluster/Reply"
-import { ReplyWithContext } from "@effect/cluster/Reply"
-import type { Generator } from "@effect/cluster/Snowflake"
+import type { MalformedMessage, PersistenceError } from "effect/cluster/ClusterError"
+import { Uninterruptible } from "effect/cluster/ClusterSchema"
+import { AckChunk, Interrupt } from "effect/cluster/Envelope"
+import { type Incoming, IncomingEnvelope, IncomingRequest } from "effect/cluster/Message"
+import type { MessageStorage } from "effect/cluster/MessageStorage"
+import { type ReplyEncoded, ReplyWithContext } from "effect/cluster/Reply"
+import type { Generator } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import { isGivenUp, whileRefused } from "./retry.js"
 import type { AnyRpc } from "./rpc.js"
@@ -65,8 +64,8 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage 
           const why = cause instanceof Error ? cause.message : String(cause)
           const defect = new Error(`ClusterStorage cannot store ${what}: ${why}`)
           return save(ReplyWithContext.fromDefect({ id: ids.unsafeNext(), requestId, defect })).pipe(
-            Effect.zipRight(Effect.logError(defect.message)),
-            Effect.zipRight(discard(reply))
+            Effect.andThen(ObservedLog.error(defect.message)),
+            Effect.andThen(discard(reply))
           )
         })
       })

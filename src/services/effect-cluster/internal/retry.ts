@@ -6,10 +6,11 @@
  *
  * @internal
  */
-import { fiberIdClientInterrupt } from "@effect/rpc/RpcServer"
 import * as Effect from "effect/Effect"
 import * as HashSet from "effect/HashSet"
-import * as Durations from "../../../edition/time/Durations.js"
+import { fiberIdClientInterrupt } from "effect/rpc/RpcServer"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import * as Durations from "../../../time/Durations.js"
 import { OutcomeUnknown, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 
 const firstPauseMillis = 200
@@ -34,13 +35,13 @@ export const whileRefused = <A, E extends { readonly cause: unknown }>(
   operation: Effect.Effect<A, E>
 ): Effect.Effect<A, E> => {
   const attempt = (pauseMillis: number): Effect.Effect<A, E> =>
-    Effect.catchAll(operation, (error) =>
+    Effect.catch(operation, (error) =>
       Effect.gen(function*() {
         const { cause } = error
         const isTemporary = (cause instanceof Unavailable || cause instanceof OutcomeUnknown) &&
           (isTransient(cause) || isFull(cause))
         if (!isTemporary || (yield* isStopping)) return yield* Effect.fail(error)
-        if (2 * pauseMillis === longestPauseMillis) yield* Effect.logWarning(`${what} waits: ${cause.message}`)
+        if (2 * pauseMillis === longestPauseMillis) yield* ObservedLog.warning(`${what} waits: ${cause.message}`)
         yield* Durations.sleep(pauseMillis)
       }).pipe(Effect.flatMap(() => attempt(Math.min(longestPauseMillis, 2 * pauseMillis)))))
   return attempt(firstPauseMillis)

@@ -3,7 +3,7 @@
  *
  * @internal
  */
-import type * as Entity from "@effect/cluster/Entity"
+import type * as Entity from "effect/cluster/Entity"
 import type * as Context from "effect/Context"
 
 /** Any request of an entity. */

@@ -3,14 +3,15 @@
  *
  * @internal
  */
-import { PersistenceError } from "@effect/cluster/ClusterError"
-import type { RunnerStorage } from "@effect/cluster/RunnerStorage"
-import { makeEncoded } from "@effect/cluster/RunnerStorage"
-import { ShardingConfig } from "@effect/cluster/ShardingConfig"
-import * as Duration from "effect/Duration"
+import { PersistenceError } from "effect/cluster/ClusterError"
+import { makeEncoded, type RunnerStorage } from "effect/cluster/RunnerStorage"
+import { ShardingConfig } from "effect/cluster/ShardingConfig"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import * as Durations from "../../../edition/time/Durations.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
+import * as Durations from "../../../time/Durations.js"
 import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
 import { Consensus } from "../../consensus/ReplicatedStateMachine.js"
 import { runnersMachine } from "./codecs.js"
@@ -27,13 +28,13 @@ export const make = (
   Effect.gen(function*() {
     const config = yield* ShardingConfig
     if (!config.preemptiveShutdown) {
-      yield* Effect.logWarning(
+      yield* ObservedLog.warning(
         "ClusterStorage: turn preemptiveShutdown on, or a runner that stops may interrupt its callers"
       )
     }
-    const lease = Duration.toMillis(config.shardLockExpiration)
+    const lease = clampedMillis(config.shardLockExpiration)
     // a runner refreshes its locks this often, and stops its entities if that fails for as long
-    const interval = Math.min(Duration.toMillis(config.shardLockRefreshInterval), lease / 3)
+    const interval = Math.min(clampedMillis(config.shardLockRefreshInterval), lease / 3)
     // a runner that stops while no majority is reachable does not wait long: its leases run out
     const patience = Math.min(interval, 3_000)
     const consensus = yield* Consensus
@@ -59,8 +60,8 @@ export const make = (
       if (overdue.length === 0 || (yield* replica.status).role !== "leader") return
       yield* Effect.forEach(overdue, (command) => replica.propose(command, { timeout: lease }), { discard: true })
     })
-    yield* Effect.forkScoped(
-      Effect.forever(Effect.zipRight(Durations.sleep(Math.max(10, lease / looksPerLease)), Effect.ignore(look)))
+    yield* Microtask.forkScoped(
+      Microtask.forever(Effect.andThen(Durations.sleep(Math.max(10, lease / looksPerLease)), Effect.ignore(look)))
     )
 
     return makeEncoded({
@@ -80,7 +81,7 @@ export const make = (
         ),
       // the first thing that a runner does when it stops
       unregister: (address) =>
-        Effect.zipLeft(
+        Effect.tap(
           redirect(remoteCallsOf(consensus)),
           propose(() => ({ _tag: "Unregister", address, known }), patience)
         ),

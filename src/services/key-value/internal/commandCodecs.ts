@@ -10,26 +10,31 @@ import { fromSchema } from "../../../network/Codec.js"
 import type { Leased, LeaseRequest } from "../../../protocols/key-value/Leases.js"
 import type { Transacted, Transaction } from "../../../protocols/key-value/Transaction.js"
 
-const { Array, Boolean, Literal, Number, String, Struct, TaggedStruct, Union, optional } = Schema
+const { Array, Boolean, Number, String, Struct, TaggedStruct, optional } = Schema
 
 const about = {
   lease: optional(Number),
   contentType: optional(String),
-  encoding: optional(Literal("base64"))
+  encoding: optional(Schema.Literal("base64"))
 }
-const is = optional(Literal("=", "!=", "<", ">"))
+const is = optional(Schema.Literals(["=", "!=", "<", ">"]))
 
-const operations = optional(Array(Union(
+const operations = optional(Array(Schema.Union([
   TaggedStruct("Get", { key: String }),
   TaggedStruct("Delete", { key: String }),
   TaggedStruct("Put", { key: String, value: String, ...about })
-)))
+])))
 
-const transactionSchema: Schema.Schema<Transaction> = Struct({
-  compare: optional(Array(Union(
-    Struct({ key: String, target: Literal("value"), is, value: String }),
-    Struct({ key: String, target: Literal("createRevision", "modRevision", "version", "lease"), is, value: Number })
-  ))),
+const transactionSchema: Schema.Codec<Transaction> = Struct({
+  compare: optional(Array(Schema.Union([
+    Struct({ key: String, target: Schema.Literal("value"), is, value: String }),
+    Struct({
+      key: String,
+      target: Schema.Literals(["createRevision", "modRevision", "version", "lease"]),
+      is,
+      value: Number
+    })
+  ]))),
   success: operations,
   failure: operations
 })
@@ -46,36 +51,36 @@ const entry = Struct({
   ...about
 })
 
-const transactedSchema: Schema.Schema<Transacted | "TooLarge" | "LeaseNotFound"> = Union(
-  Literal("TooLarge", "LeaseNotFound"),
+const transactedSchema: Schema.Codec<Transacted | "TooLarge" | "LeaseNotFound"> = Schema.Union([
+  Schema.Literals(["TooLarge", "LeaseNotFound"]),
   Struct({
     revision: Number,
     succeeded: Boolean,
-    results: Array(Union(
+    results: Array(Schema.Union([
       TaggedStruct("Get", { key: String, entry: optional(entry) }),
       TaggedStruct("Delete", { key: String, existed: Boolean }),
       TaggedStruct("Put", { key: String })
-    ))
+    ]))
   })
-)
+])
 
 /** @internal */
 export const transacted: Codec<Transacted | "TooLarge" | "LeaseNotFound"> = fromSchema(transactedSchema)
 
-const requestSchema: Schema.Schema<LeaseRequest> = Union(
+const requestSchema: Schema.Codec<LeaseRequest> = Schema.Union([
   TaggedStruct("Grant", { ttl: Number }),
   TaggedStruct("Renew", { lease: Number }),
   TaggedStruct("Revoke", { lease: Number }),
   TaggedStruct("Expire", { lease: Number, renewals: Number })
-)
+])
 
 /** @internal */
 export const leaseRequest: Codec<LeaseRequest> = fromSchema(requestSchema)
 
-const leasedSchema: Schema.Schema<Leased | "LeaseNotFound"> = Union(
-  Literal("LeaseNotFound"),
+const leasedSchema: Schema.Codec<Leased | "LeaseNotFound"> = Schema.Union([
+  Schema.Literal("LeaseNotFound"),
   Struct({ lease: Number, ttl: Number, ended: Array(String) })
-)
+])
 
 /** @internal */
 export const leased: Codec<Leased | "LeaseNotFound"> = fromSchema(leasedSchema)

@@ -36,7 +36,7 @@ export const StoredIdentity = Schema.Struct({
 
 export interface StoredIdentity extends Schema.Schema.Type<typeof StoredIdentity> {}
 
-const decode = Schema.decodeUnknown(Schema.parseJson(StoredIdentity))
+const decode = Schema.decodeUnknownEffect(Schema.fromJsonString(StoredIdentity))
 
 const attempt = <A>(operation: string, data: string, run: (folder: string) => Promise<A>) =>
   Effect.tryPromise({

@@ -6,15 +6,16 @@
  *
  * @internal
  */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { Heap } from "../../../core/Heap.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import { clampedSeconds } from "../../../fibers/clamping.js"
 import type { Terms } from "../../../protocols/key-value/Entries.js"
 import { EntryStore } from "../../../protocols/key-value/Entries.js"
 import type { Command, Result, Store } from "../../../protocols/key-value/KeyValue.js"
 import type { Leased, LeaseRequest } from "../../../protocols/key-value/Leases.js"
+import * as Durations from "../../../time/Durations.js"
 import type { OutcomeUnknown, ProposeOptions, Replica, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import { ClusterNode } from "../../internal/types.js"
 import { LeaseNotFound } from "./transactions.js"
@@ -41,7 +42,7 @@ export interface Leases {
    * another node becomes the leader.
    */
   readonly grant: (
-    ttl: Duration.DurationInput,
+    ttl: Duration.Input,
     options?: ProposeOptions
   ) => Effect.Effect<Leased, Unavailable | OutcomeUnknown>
   /** Renews a lease, so that it lasts for its whole time to live from now on. */
@@ -57,7 +58,7 @@ export interface Leases {
 }
 
 export const leasesOf = (replica: Pick<StoreReplica, "propose">): Leases => ({
-  grant: (ttl, options) => grantTo(replica, undefined, Math.max(1, Math.ceil(Duration.toSeconds(ttl))), options),
+  grant: (ttl, options) => grantTo(replica, undefined, Math.max(1, Math.ceil(clampedSeconds(ttl))), options),
   keepAlive: (lease, options) => ask(replica, { _tag: "Renew", lease }, options),
   revoke: (lease, options) => ask(replica, { _tag: "Revoke", lease }, options)
 })

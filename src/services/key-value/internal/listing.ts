@@ -10,17 +10,17 @@
 import * as Effect from "effect/Effect"
 import { difference } from "../../../core/internal/trieDifference.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
-import { wholeListing } from "../../../edition/Listings.js"
-import * as Durations from "../../../edition/time/Durations.js"
-import { turn } from "../../../edition/time/EventLoop.js"
-import { makeMutex } from "../../../edition/Waits.js"
+import { makeMutex } from "../../../fibers/Waits.js"
 import type { Entry } from "../../../protocols/key-value/Entries.js"
 import { entryOf } from "../../../protocols/key-value/Entries.js"
 import { KeyOrder } from "../../../protocols/key-value/KeyOrder.js"
 import type { Store } from "../../../protocols/key-value/KeyValue.js"
+import * as Durations from "../../../time/Durations.js"
+import { turn } from "../../../time/EventLoop.js"
 import { rereading } from "../../consensus/internal/replica/repair/retry.js"
 import type { ReadOptions, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import { Compacted } from "../../consensus/ReplicatedStateMachine.js"
+import { wholeListing } from "./wholeListing.js"
 
 /** How long a node keeps the store of a listing after its last page, so that the next page shows the same revision. */
 const keepMillis = 60_000
@@ -82,7 +82,7 @@ export const inSlices = <A>(steps: Generator<void, A>): Effect.Effect<A> =>
       for (;;) {
         const step = steps.next()
         if (step.done === true) return Effect.succeed(step.value)
-        if (now() >= end) return Effect.zipRight(turn, slice)
+        if (now() >= end) return Effect.andThen(turn, slice)
       }
     })
     return slice

@@ -17,18 +17,18 @@ import type { Details, Lease, Ledger, Packers } from "../../../protocols/key-val
 import { CountingStore, ledgerOf } from "../../../protocols/key-value/Entries.js"
 import type { Store } from "../../../protocols/key-value/KeyValue.js"
 
-const { Literal, Number, String, Struct, optional } = Schema
+const { Number, String, Struct, optional } = Schema
 
 /** An integer never has eight continuing bytes. */
 const mark = new Uint8Array(8).fill(255)
 
-const detailsSchema: Schema.Schema<Details> = Struct({
+const detailsSchema: Schema.Codec<Details> = Struct({
   createRevision: Number,
   modRevision: Number,
   version: Number,
   lease: optional(Number),
   contentType: optional(String),
-  encoding: optional(Literal("base64"))
+  encoding: optional(Schema.Literal("base64"))
 })
 
 const anyDetails = fromSchema(detailsSchema)

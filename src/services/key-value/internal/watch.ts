@@ -4,7 +4,8 @@
  * @internal
  */
 import * as Chunk from "effect/Chunk"
-import * as Stream from "effect/Stream"
+import type * as Stream from "effect/Stream"
+import * as OldStream from "../../../old/Stream.js"
 import type { Event } from "../../../protocols/key-value/Changes.js"
 import { eventsOf } from "../../../protocols/key-value/Changes.js"
 import type { Command, Result, Store } from "../../../protocols/key-value/KeyValue.js"
@@ -68,8 +69,8 @@ export const watch = (
   options: WatchOptions = {}
 ): Stream.Stream<Change, Compacted | Unavailable> => {
   const selection = selectionOf(options)
-  return Stream.mapChunks(
+  return OldStream.mapChunks(
     watchSome(replica, options.from, { ...selection, keysOf }),
-    (applied) => Chunk.unsafeFromArray(changesIn(applied, selection))
+    (applied) => Chunk.fromArrayUnsafe(changesIn(applied, selection))
   )
 }

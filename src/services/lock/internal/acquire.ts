@@ -3,11 +3,12 @@
  *
  * @internal
  */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Callers from "../../../edition/Callers.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as OldEffect from "../../../old/Effect.js"
+import * as Durations from "../../../time/Durations.js"
 import type { LockClient } from "./client.js"
 import { watch } from "./forkDeadlock.js"
 import { Visit } from "./metrics.js"
@@ -27,7 +28,7 @@ export const acquireInCluster = (client: LockClient, restore: Restore, ask: Ask,
     const refuse = refusal(ask, visit)
     const left = timeout === undefined
       ? undefined
-      : () => Math.max(0, Duration.toMillis(timeout) - visit.elapsed)
+      : () => Math.max(0, clampedMillis(timeout) - visit.elapsed)
     const attempt: Holding = Effect.flatMap(sessionOf(client, restore, visit, left), (lockSession) => {
       if ("_tag" in lockSession) return refuse(lockSession)
       const request = lockSession.acquire({ holder, names, mode, isTry: ask.isTry === true, maxHolds: maxHoldsOf(ask) })
@@ -69,14 +70,14 @@ const sessionOf = (
   )
 
 const opened = (client: LockClient, left: Left): Effect.Effect<LockSession | Refused> => {
-  const opened = Callers.callback<LockSession | Refused>((resume) =>
+  const opened = Microtask.callback<LockSession | Refused>((resume) =>
     client.open((lockSession) =>
       resume(
         Effect.succeed(typeof lockSession === "string" ? { _tag: "Unavailable", reason: lockSession } : lockSession)
       )
     )
   )
-  return left === undefined ? opened : Durations.patiently(Effect.timeoutTo(opened, {
+  return left === undefined ? opened : Durations.patiently(OldEffect.timeoutTo(opened, {
     duration: left(),
     onSuccess: (lockSession): LockSession | Refused => lockSession,
     onTimeout: (): Refused => ({ _tag: "Unavailable", reason: "NoLeader" })
@@ -87,7 +88,7 @@ const opened = (client: LockClient, left: Left): Effect.Effect<LockSession | Ref
  * Waits for the outcome of a request. It is cancelled when the time has passed, and may still be granted before that.
  */
 const answerTo = (lockSession: LockSession, request: Request, left: Left): Effect.Effect<Outcome> => {
-  const ended = Callers.callback<Outcome>((resume) => request.listen((outcome) => resume(Effect.succeed(outcome))))
+  const ended = Microtask.callback<Outcome>((resume) => request.listen((outcome) => resume(Effect.succeed(outcome))))
   return left === undefined ? ended : Effect.flatMap(
     Durations.patiently(Effect.timeoutOption(ended, left())),
     Option.match({

@@ -3,22 +3,22 @@
  *
  * @internal
  */
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as NodeId from "../../../core/NodeId.js"
-import * as Causes from "../../../edition/Causes.js"
-import * as Clocks from "../../../edition/Clocks.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Causes from "../../../fibers/Causes.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import { settlingClock } from "../../../fibers/testClock.js"
 import { fromSchema } from "../../../network/Codec.js"
 import type { NetworkService } from "../../../network/Network.js"
 import type { NetworkJoinError } from "../../../network/NetworkError.js"
+import * as OldStream from "../../../old/Stream.js"
 import type { Command, Result, State, Woken } from "../../../protocols/lock/index.js"
 import { grantsOf, successorOf } from "../../../protocols/lock/index.js"
+import * as Durations from "../../../time/Durations.js"
 import type { LocalReplica } from "../../consensus/internal/replica/soleReplica.js"
 import type { Applied, Compacted, Replica, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import { Endings } from "./fencing.js"
@@ -27,17 +27,17 @@ import { woken } from "./machine.js"
 import type { Port } from "./session.js"
 import { LockSession } from "./session.js"
 
-const { Array, Boolean, Number, TaggedStruct, Union } = Schema
+const { Array, Boolean, Number, TaggedStruct } = Schema
 
 /**
  * The messages outside of the log: keep-alives, their answers, and grants that are reported before the log reports them
  * arrive, or even before the log has them.
  */
-const message = fromSchema(Union(
+const message = fromSchema(Schema.Union([
   TaggedStruct("Beat", { session: Number, sentAt: Number }),
   TaggedStruct("Kept", { session: Number, sentAt: Number, isOpen: Boolean }),
   TaggedStruct("Granted", { woken: Array(woken) })
-))
+]))
 
 type Message = ReturnType<typeof message.decode>
 
@@ -145,14 +145,14 @@ export class LockClient {
 
 const portOf = (machine: Port["machine"], handOver: Port["handOver"]): Effect.Effect<Port, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const clock = yield* Clock.clockWith(Effect.succeed)
-    const run = Runtime.runFork(yield* Effect.runtime<Scope.Scope>())
+    const clock = yield* settlingClock
+    const run = Effect.runForkWith(yield* Effect.context<Scope.Scope>())
     const scope = yield* Effect.scope
     return {
       machine,
       handOver,
-      now: () => globalThis.Number(Clocks.monotonic(clock)) / 1e6,
-      later: (millis, then) => void run(Effect.forkIn(Effect.delay(Effect.sync(then), millis), scope))
+      now: () => globalThis.Number(clock.monotonicTimeNanosUnsafe()) / 1e6,
+      later: (millis, then) => void run(Microtask.forkIn(Effect.delay(Effect.sync(then), millis), scope))
     }
   })
 
@@ -168,7 +168,7 @@ const follow = (
       for (const { result } of applied) if (result.woken.length > 0) onGrants(result.woken)
     }
     const read = (from: number) =>
-      Effect.async<void, Compacted>((resume) => {
+      Microtask.callback<void, Compacted>((resume) => {
         const end = (compacted: Compacted | undefined) => resume(compacted === undefined ? Effect.void : compacted)
         const stop = machine.unsafeWatch(from, tell, end)
         return Effect.sync(stop)
@@ -187,7 +187,7 @@ const follow = (
       Compacted: () => Effect.delay(again, rereadMillis),
       Unavailable: ({ reason }) => reason === "Stopped" ? Effect.void : Effect.delay(again, rereadMillis)
     })
-    yield* Effect.forkScoped(Effect.catchTag(read(start + 1), "Compacted", () => again))
+    yield* Microtask.forkScoped(Effect.catchTag(read(start + 1), "Compacted", () => again))
   })
 
 /** The locks of a machine within this process. @internal */
@@ -263,15 +263,15 @@ export const replicated = (
     yield* follow(client, replica, spread)
 
     const look = (isLeader: boolean) => Effect.sync(() => keeper.look(isLeader))
-    const keeping = Stream.flatMap(
+    const keeping = OldStream.flatMap(
       replica.statusChanges,
       ({ role }) =>
         role === "leader"
-          ? Stream.repeatEffect(Effect.zipLeft(look(true), Durations.sleep(keeper.lookMillis)))
+          ? Stream.fromEffectRepeat(Effect.tap(look(true), Durations.sleep(keeper.lookMillis)))
           : Stream.fromEffect(look(false)),
       { switch: true }
     )
-    yield* Effect.forkScoped(Stream.runDrain(keeping))
+    yield* Microtask.forkScoped(Stream.runDrain(keeping))
     const beat = Effect.map(replica.status, ({ leader }) => {
       const lockSession = client.current
       if (lockSession === undefined || leader === undefined) return
@@ -280,6 +280,6 @@ export const replicated = (
     const pause = Effect.suspend(() =>
       Durations.sleep(Math.max(1, Math.min(lease / beatsPerLease, client.current?.left ?? Infinity)))
     )
-    yield* Effect.forkScoped(Effect.forever(Effect.zipRight(pause, beat)))
+    yield* Microtask.forkScoped(Microtask.forever(Effect.andThen(pause, beat)))
     return client
   })

@@ -10,9 +10,9 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Callers from "../../../edition/Callers.js"
-import * as Durations from "../../../edition/time/Durations.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { type Entry, exclusive, type Grant, maxOrdinal } from "../../../protocols/lock/index.js"
+import * as Durations from "../../../time/Durations.js"
 import type { LockClient } from "./client.js"
 import { Visit } from "./metrics.js"
 import type { Held } from "./owner.js"
@@ -235,7 +235,7 @@ class Place implements Waiter {
   }
 
   get ended(): Effect.Effect<Held | Refused> {
-    return Callers.callback((resume) => {
+    return Microtask.callback((resume) => {
       if (this.result !== undefined) resume(Effect.succeed(this.result))
       else this.onResult = (result) => resume(Effect.succeed(result))
     })

@@ -5,8 +5,8 @@
  */
 import * as Effect from "effect/Effect"
 import { admits, fenceOf } from "../../../core/internal/fence.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
 import type { Command, Grant, Result, State } from "../../../protocols/lock/index.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { LocalReplica } from "../../consensus/internal/replica/soleReplica.js"
 import type { Applied } from "../../consensus/ReplicatedStateMachine.js"
 import type { Fences, HeldLock, Holder, Introduction } from "../../internal/heldLocks.js"

@@ -12,7 +12,7 @@
  * @internal
  */
 import * as Exit from "effect/Exit"
-import * as Metrics from "../../../edition/Metrics.js"
+import * as Metrics from "../../../fibers/Metrics.js"
 import { countExpired } from "./metrics.js"
 import type { Port } from "./session.js"
 

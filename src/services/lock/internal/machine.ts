@@ -11,7 +11,7 @@ import { trusted } from "../../../network/codec/conformance/conformance.js"
 import type * as Lock from "../../../protocols/lock/index.js"
 import { apply, applyAll, initial } from "../../../protocols/lock/index.js"
 
-const { Array, Boolean, Number, String, Struct, TaggedStruct, UndefinedOr, Union } = Schema
+const { Array, Boolean, Number, String, Struct, TaggedStruct, UndefinedOr } = Schema
 
 const owner = { session: Number, holder: String }
 const about = { ...owner, seq: Number, floor: Number }
@@ -22,7 +22,7 @@ const grants = Array(Struct({ name: String, at: Number, holds: Number }))
 /** The requests that a command let in. */
 export const woken = Struct({ ...owner, seq: Number, grants })
 
-const command: Schema.Schema<Lock.Command> = Union(
+const command: Schema.Codec<Lock.Command> = Schema.Union([
   TaggedStruct("Open", { node: String, lease: Number }),
   TaggedStruct("Acquire", { ...about, names, mode, isTry: Boolean, maxHolds: Number }),
   TaggedStruct("Cancel", about),
@@ -30,7 +30,7 @@ const command: Schema.Schema<Lock.Command> = Union(
   TaggedStruct("Close", { session: Number }),
   TaggedStruct("Keep", { node: String }),
   TaggedStruct("Expire", { session: Number, epoch: Number })
-)
+])
 
 const refusals = [
   TaggedStruct("Busy", {}),
@@ -40,8 +40,8 @@ const refusals = [
   TaggedStruct("Gone", {})
 ] as const
 
-const result: Schema.Schema<Lock.Result> = Struct({
-  answer: Union(
+const result: Schema.Codec<Lock.Result> = Struct({
+  answer: Schema.Union([
     TaggedStruct("Opened", { session: Number }),
     TaggedStruct("Granted", { grants }),
     TaggedStruct("Queued", { ahead: Number }),
@@ -51,11 +51,11 @@ const result: Schema.Schema<Lock.Result> = Struct({
     TaggedStruct("Ended", { lost: Array(Struct({ holder: String, names })) }),
     TaggedStruct("Keeping", { epoch: Number }),
     TaggedStruct("NoSession", {})
-  ),
+  ]),
   woken: Array(woken)
 })
 
-const lock: Schema.Schema<Lock.Lock> = Struct({
+const lock: Schema.Codec<Lock.Lock> = Struct({
   holds: Array(Struct({ ...owner, at: Number, requests: Array(Struct({ seq: Number, mode })) })),
   queue: Array(Struct({ ...owner, seq: Number, mode, at: Number }))
 })
@@ -66,7 +66,7 @@ const lockSession = fromSchema(Struct({
   node: String,
   lease: Number,
   floor: Number,
-  ended: Array(Struct({ seq: Number, answer: Union(...refusals) }))
+  ended: Array(Struct({ seq: Number, answer: Schema.Union([...refusals]) }))
 }))
 const sessions = persistentMap<Lock.Session>({
   encode: (session, writer) => {

@@ -7,21 +7,26 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
-import * as MetricBoundaries from "effect/MetricBoundaries"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
-import * as Metrics from "../../../edition/Metrics.js"
+import * as Metrics from "../../../fibers/Metrics.js"
 import type { LockGrant } from "./types.js"
 
 /** From 0.1 ms to about 7 minutes. */
-const seconds = MetricBoundaries.exponential({ start: 0.0001, factor: 4, count: 12 })
+const seconds = Metric.exponentialBoundaries({ start: 0.0001, factor: 4, count: 12 })
 
 const waiting = Metric.gauge("synod_lock_waiting", {
   description: "Requests of this node that are not granted yet."
 })
-const waits = Metric.histogram("synod_lock_wait_seconds", seconds, "From a request to its grant.")
-const holds = Metric.histogram("synod_lock_hold_seconds", seconds, "From a grant to its end.")
+const waits = Metric.histogram("synod_lock_wait_seconds", {
+  boundaries: seconds,
+  description: "From a request to its grant."
+})
+const holds = Metric.histogram("synod_lock_hold_seconds", {
+  boundaries: seconds,
+  description: "From a grant to its end."
+})
 const expired = Metric.counter("synod_lock_expired_sessions_total", {
   description: "Sessions that this node ended as their keeper, because their leases had run out.",
   incremental: true
@@ -84,7 +89,7 @@ export const heldScoped = (
   grants: ReadonlyArray<LockGrant>,
   release: Effect.Effect<void>
 ): Effect.Effect<void, never, Scope.Scope> =>
-  Effect.contextWithEffect((context: Context.Context<Scope.Scope>) => {
+  Effect.contextWith((context: Context.Context<Scope.Scope>) => {
     const releasing = Scope.addFinalizer(Context.get(context, Scope.Scope), release)
-    return isTraced(context) ? Effect.zipRight(Effect.makeSpanScoped(span, about(grants)), releasing) : releasing
+    return isTraced(context) ? Effect.andThen(Effect.makeSpanScoped(span, about(grants)), releasing) : releasing
   })

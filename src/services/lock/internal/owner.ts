@@ -13,7 +13,6 @@ import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import { setFiberRef, withFiber } from "../../../actor/internal/fiber.js"
 import { join } from "../../../core/Names.js"
-import * as Fibers from "../../../edition/Fibers.js"
 import type { Entry, Grant, Mode } from "../../../protocols/lock/index.js"
 import { isReentrant } from "../../../protocols/lock/index.js"
 import { bodies } from "../../internal/heldLocks.js"
@@ -100,8 +99,8 @@ const isNamed = (holder: string): boolean => holder.startsWith("=")
 
 /** @internal */
 export const askerOf = (fiber: AnyFiber, name: string | undefined): Asker => {
-  const place = Fibers.refOf(fiber, bodies) as Place | undefined // only `runIn` sets it
-  return { holder: name === undefined ? holderOf(Fibers.idOf(fiber), place) : `=${name}`, place }
+  const place = fiber.getRef(bodies) as Place | undefined // only `runIn` sets it
+  return { holder: name === undefined ? holderOf(fiber.id, place) : `=${name}`, place }
 }
 
 /** Returns the same holder during the whole lifetime of a fiber. */
@@ -155,7 +154,7 @@ export const runIn = <A, E, R>(
   body: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   withFiber((fiber) => {
-    const id = Fibers.idOf(fiber)
+    const id = fiber.id
     const here: Place = {
       fiber: id,
       holder: isNamed(holder) ? `#${id}/${holder}` : holder,
@@ -168,6 +167,6 @@ export const runIn = <A, E, R>(
     setFiberRef(fiber, bodies, here)
     return Effect.flatMap(Effect.exit(body), (exit) => {
       setFiberRef(fiber, bodies, place)
-      return Effect.zipRight(lock.end(), exit)
+      return Effect.andThen(lock.end(), exit)
     })
   })

@@ -3,11 +3,11 @@
  *
  * @internal
  */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { join } from "../../../core/Names.js"
-import * as Callers from "../../../edition/Callers.js"
+import { clampedMillis } from "../../../fibers/clamping.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { isReentrant } from "../../../protocols/lock/index.js"
 import type { LockError } from "../LockError.js"
 import type { LockClient } from "./client.js"
@@ -84,7 +84,7 @@ export const entering = (
     if (ask.isTry === true) return Effect.fail("Busy")
     const visit = new Visit(client.port.now)
     const { timeout } = ask.options
-    const empty = Callers.callback<void>((resume) => {
+    const empty = Microtask.callback<void>((resume) => {
       const waiting = leaving.get(key)
       if (waiting === undefined) resume(Effect.void) // Effect may have run other fibers in between
       else waiting.push(() => resume(Effect.void))
@@ -96,7 +96,7 @@ export const entering = (
         if (Option.isNone(isEmpty)) return refusal(ask, visit)({ _tag: "Cancelled", ahead: 0 })
         visit.answered(false)
         if (timeout === undefined) return hold(restore, ask, who)
-        const left = Math.max(0, Duration.toMillis(timeout) - visit.elapsed)
+        const left = Math.max(0, clampedMillis(timeout) - visit.elapsed)
         return hold(restore, { ...ask, options: { ...ask.options, timeout: left } }, who)
       }
     )

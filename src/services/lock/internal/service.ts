@@ -8,11 +8,9 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
-import * as Stream from "effect/Stream"
 import { type AnyFiber, ended, interrupt, withFiber } from "../../../actor/internal/fiber.js"
-import * as Callers from "../../../edition/Callers.js"
-import * as Fibers from "../../../edition/Fibers.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
+import * as Microtask from "../../../fibers/Microtask.js"
+import * as OldStream from "../../../old/Stream.js"
 import {
   type Command,
   exclusive,
@@ -26,6 +24,7 @@ import {
   type State,
   tokenOf
 } from "../../../protocols/lock/index.js"
+import * as Standstill from "../../../time/Standstill.js"
 import { watchSome } from "../../consensus/internal/replica/client/Feed.js"
 import type { Applied } from "../../consensus/ReplicatedStateMachine.js"
 import { noteAcquired } from "../../internal/heldLocks.js"
@@ -128,8 +127,8 @@ export const make = (client: LockClient, node?: object): Effect.Effect<Distribut
         Effect.map(waiting(scoped({ names: [name], mode: modeOf(options), options })), ([grant]) => grant!),
       tryAcquire: (name, options = {}) =>
         scoped({ names: [name], mode: modeOf(options), options, isTry: true }).pipe(
-          Effect.map(([grant]) => Option.fromNullable(grant)),
-          Effect.catchAll((error): Effect.Effect<Option.Option<LockGrant>, HoldOrUnavailable> => {
+          Effect.map(([grant]) => Option.fromNullishOr(grant)),
+          Effect.catch((error): Effect.Effect<Option.Option<LockGrant>, HoldOrUnavailable> => {
             if (error === "Busy") return Effect.succeedNone
             return error._tag === "LockTimeout" || error._tag === "LockDeadlock"
               ? Effect.die(error)
@@ -154,12 +153,12 @@ export const make = (client: LockClient, node?: object): Effect.Effect<Distribut
           Effect.suspend(() => within({ names: [name], mode: permits(units, limit), options })(() => body))
       }),
       inspect: (name) =>
-        Effect.zipRight(
-          Callers.callback<void>((resume) => client.afterReleases(name, () => resume(Effect.void))),
+        Effect.andThen(
+          Microtask.callback<void>((resume) => client.afterReleases(name, () => resume(Effect.void))),
           client.port.machine.read((state) => infoOf(state, name))
         ),
       watch: (name, from) =>
-        Stream.mapConcat(
+        OldStream.mapConcat(
           watchSome(client.port.machine, from, { keysOf, keys: [name] }),
           (applied) => eventsOf(applied, name)
         )
@@ -183,7 +182,7 @@ const untilScopeCloses = ({ endings }: LockClient, hold: Hold, node: object | un
       const forget = noteAcquired(fiber, lock, node)
       const release = Effect.suspend(() => {
         forget()
-        return Effect.zipRight(lock.end(), released(held))
+        return Effect.andThen(lock.end(), released(held))
       })
       return Effect.as(heldScoped(grants, release), grants)
     }))
@@ -211,7 +210,7 @@ const aroundBody =
             const guarded = ask.options.onSessionLost === "signal"
               ? Effect.ensuring(run, Effect.sync(leave))
               : whileOpen(restore, held, grant, run, leave)
-            return inSpan(Fibers.spanOf(fiber), guarded, grants)
+            return inSpan(fiber.cache.span, guarded, grants)
           }
         })
     )
@@ -243,17 +242,17 @@ const whileOpen = <A, E, R>(
   body: Effect.Effect<A, E, R>,
   leave: () => void
 ): Effect.Effect<A, E | SessionLost, R> =>
-  Effect.flatMap(Effect.fork(body), (child) => {
+  Effect.flatMap(Microtask.forkChild(body), (child) => {
     let isLost = false
-    const forget = lockSession.onOver(Callers.ownResume<void>(() => {
+    const forget = lockSession.onOver(() => {
       isLost = true
       interrupt(child)
-    }))
+    })
     const end = (): void => {
       forget()
       leave()
     }
-    return Effect.matchCauseEffect(restore(Fibers.exitOf(child)), {
+    return Effect.matchCauseEffect(restore(Microtask.awaitFiber(child)), {
       onFailure: (cause) => { // the caller was interrupted
         interrupt(child)
         return Effect.flatMap(ended(child), () => {
@@ -263,9 +262,9 @@ const whileOpen = <A, E, R>(
       },
       onSuccess: (exit): Effect.Effect<A, E | SessionLost> => {
         end()
-        return isLost && Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)
+        return isLost && Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)
           ? Effect.fail(new SessionLost({ name, token }))
-          : Effect.flatMap(Fibers.inheritAll(child), () => exit)
+          : Effect.flatMap(Effect.void, () => exit)
       }
     })
   })
@@ -277,7 +276,7 @@ const refused = (error: LockError | "Busy"): Effect.Effect<never, LockError> =>
   error === "Busy" ? Effect.die(error) : Effect.fail(error)
 
 const waiting = <A, R>(held: Effect.Effect<A, LockError | "Busy", R>): Effect.Effect<A, LockError, R> =>
-  Effect.catchAll(held, refused)
+  Effect.catch(held, refused)
 
 const grantsTo = ({ grants, holder, lockSession }: Held): ReadonlyArray<LockGrant> =>
   grants.map((grant) => {
@@ -288,7 +287,7 @@ const grantsTo = ({ grants, holder, lockSession }: Held): ReadonlyArray<LockGran
       token,
       owner: { session: lockSession.id, holder },
       holds,
-      lost: Callers.callback<SessionLost>((resume) => {
+      lost: Microtask.callback<SessionLost>((resume) => {
         const forget = lockSession.onOver(() => resume(Effect.succeed(new SessionLost({ name, token }))))
         return Effect.sync(forget)
       })

@@ -13,7 +13,7 @@
  */
 import * as Exit from "effect/Exit"
 import { join } from "../../../core/Names.js"
-import * as Causes from "../../../edition/Causes.js"
+import * as Causes from "../../../fibers/Causes.js"
 import type { Answer, Command, Grant, Mode, Refusal, Result, State } from "../../../protocols/lock/index.js"
 import { exclusive, isReentrant } from "../../../protocols/lock/index.js"
 import type { LocalReplica } from "../../consensus/internal/replica/soleReplica.js"

@@ -7,10 +7,10 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Callers from "../../../edition/Callers.js"
-import * as Durations from "../../../edition/time/Durations.js"
-import * as Standstill from "../../../edition/time/Standstill.js"
+import * as Microtask from "../../../fibers/Microtask.js"
 import { isReentrant, type State } from "../../../protocols/lock/index.js"
+import * as Durations from "../../../time/Durations.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { LockClient } from "./client.js"
 import type { Holding } from "./reentry.js"
 import type { Ask, Restore } from "./request.js"
@@ -51,7 +51,7 @@ export const ofOneSize = (client: LockClient, restore: Restore, ask: Ask, acquir
     Effect.flatMap(Effect.orElseSucceed(look("stale", before), () => undefined), (seen) => {
       if (seen === undefined) return Effect.void
       const confirmed = Effect.gen(function*() {
-        yield* Callers.callback<void>((resume) => client.afterReleases(ask.names[0]!, () => resume(Effect.void)))
+        yield* Microtask.callback<void>((resume) => client.afterReleases(ask.names[0]!, () => resume(Effect.void)))
         const found = yield* look("linearizable", before)
         if (found === undefined || found.session === client.current?.id) return found
         yield* Effect.interruptible(
@@ -66,7 +66,7 @@ export const ofOneSize = (client: LockClient, restore: Restore, ask: Ask, acquir
     })
 
   return Effect.tap(
-    Effect.zipRight(check(Infinity), acquire),
+    Effect.andThen(check(Infinity), acquire),
     ({ grants, release, visit }) =>
       Effect.onError(check(grants[0]!.at), () =>
         Effect.sync(() => {

@@ -1,6 +1,6 @@
 /** The interface of distributed locks, with its options and events. */
-import * as Duration from "effect/Duration"
-import * as Effect from "effect/Effect"
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
 import type * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
@@ -19,7 +19,7 @@ export interface LockOptions {
    * The longest time to wait. After it the request has left the queue, or was granted and succeeds. Defaults to no
    * limit. If the session of the node ends, the request continues with a new place in the queue.
    */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /**
    * Defaults to `exclusive`. An exclusive holder may also share the lock. A shared holder that asks for it exclusively
    * gets `LockDeadlock`.

@@ -12,8 +12,14 @@ import { addresses, folder } from "./live.js"
 import { add, Counter, Declared } from "./support.js"
 
 const withVariables = (layer, variables) =>
-  Layer.scopedContext(
-    Effect.withConfigProvider(Layer.build(layer), ConfigProvider.fromMap(new Map(Object.entries(variables))))
+  Layer.effectContext(
+    Effect.provideService(
+      Layer.build(layer),
+      ConfigProvider.ConfigProvider,
+      ConfigProvider.fromEnvRecord(Object.fromEntries(new Map(Object.entries(variables))), {
+        preserveEmptyStrings: true
+      })
+    )
   )
 
 const startHost = async (variables) => {

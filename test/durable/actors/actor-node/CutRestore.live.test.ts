@@ -65,7 +65,7 @@ it("members that forbid a new store do not serve an unused one, until another me
   const look = Effect.flatMap(ActorStore.ActorStore, (store) =>
     store.coordinate([], []).pipe(
       Effect.as("the store is open"),
-      Effect.catchAll((error) => error.message.includes(unused) ? Effect.succeed(error.message) : Effect.fail(error))
+      Effect.catch((error) => error.message.includes(unused) ? Effect.succeed(error.message) : Effect.fail(error))
     ))
   expect(await b.runPromise(Effect.eventually(Effect.delay(look, 50)))).toContain("the option create is false")
   await a.dispose()

@@ -9,7 +9,7 @@ import { folder } from "./live.js"
 import { add, Counter } from "./support.js"
 import { countWith, withVariables } from "./written.js"
 
-it.scopedLive("a replaced file never counts as synced, so no snapshot relies on it", () =>
+it.live("a replaced file never counts as synced, so no snapshot relies on it", () =>
   Effect.gen(function*() {
     const state = yield* temporary
     const map = yield* openLmdb(state)
@@ -27,7 +27,7 @@ it("a node whose state is deleted stops, and its journal still has each confirme
   const program = Effect.gen(function*() {
     yield* count
     rmSync(`${data}/journal-actor-store/state/0/data.mdb`)
-    yield* Effect.fork(Effect.ignore(Effect.forever(Effect.delay(count, 100))))
+    yield* Effect.forkChild(Effect.ignore(Effect.forever(Effect.delay(count, 100))))
     return yield* Effect.repeat(Effect.delay(DurableActors.health, 50), { until: ({ isLive }) => !isLive })
   })
   const node = ActorNode.layer([Counter], { data, partitions: 1, timeout: "1 minute", handoverTimeout: 100 })

@@ -169,7 +169,7 @@ describe("a new store", () => {
 
 it("a copied folder begins paused, and a renamed one does not", async () => {
   const isPaused = async (data: string) => {
-    const resume = Effect.zipRight(add(), DurableActors.resume("store"))
+    const resume = Effect.andThen(add(), DurableActors.resume("store"))
     return (await withVariables({}, Effect.provide(resume, ActorNode.layer([Counter], { data, partitions: 2 })))).result
   }
   expect(await isPaused("first")).toBe(false)

@@ -179,7 +179,7 @@ describe("the members", () => {
         const { a, b, c, cluster } = yield* three
         const end = yield* traffic(a)
         const d = yield* cluster.start("d", joining("a", "b", "c", "d"))
-        const faults = yield* Effect.fork(cluster.nemesis({ duration: "10 seconds" }))
+        const faults = yield* Effect.forkChild(cluster.nemesis({ duration: "10 seconds" }))
         const { addMember, removeMember, replaceMember } = ActorStore
         for (const change of [replaceMember("c", "d"), addMember("c"), removeMember("d")]) {
           const attempt = Effect.suspend(() => [a, b][cluster.choice.below(2, "node")]!.run(change))

@@ -11,7 +11,7 @@ import { cart, change } from "../deploys/cart.js"
 const data = mkdtempSync(join(tmpdir(), "synod-refusal-"))
 const [first, refused] = [cart({ n: Schema.Int }, { n: 0 }), cart({ n: Schema.String }, { n: "" })]
 const nodeOf = (type) => ActorNode.layer([type], { data, partitions: 1, timeout: "1 minute" })
-const silent = Logger.replace(Logger.defaultLogger, Logger.make(() => {}))
+const silent = Logger.layer([Logger.make(() => {})])
 const run = (effect) => Effect.runPromiseExit(Effect.provide(effect, silent))
 
 beforeAll(async () => {
@@ -24,7 +24,7 @@ test.each([
   ["a ClusterNode", Layer.provide(ActorNode.layer([refused], { partitions: 1 }), ClusterNode.layer({ data }))]
 ])("a launched server on %s is closed, and fails with the refusal", async (_, node) => {
   let isClosed = false
-  const server = Layer.scopedDiscard(Effect.zipRight(
+  const server = Layer.effectDiscard(Effect.andThen(
     Effect.forkScoped(DurableActors.ready),
     Effect.addFinalizer(() => Effect.sync(() => isClosed = true))
   ))
@@ -33,14 +33,14 @@ test.each([
 })
 
 test("a program that catches the refusal continues, although a worker fails with it later", async () => {
-  const worker = Effect.fork(DurableActors.ready)
-  const program = Effect.zipLeft(Effect.flip(DurableActors.ready), Effect.zipRight(worker, Effect.sleep(1_200)))
+  const worker = Effect.forkChild(DurableActors.ready)
+  const program = Effect.tap(Effect.flip(DurableActors.ready), Effect.andThen(worker, Effect.sleep(1_200)))
   expect(await run(Effect.provide(program, nodeOf(refused)))).toMatchObject({ value: { _tag: "IncompatibleActor" } })
 })
 
 test.each([
   ["nothing waits for it", Layer.empty],
-  ["a worker has failed with it", Layer.scopedDiscard(Effect.forkScoped(DurableActors.ready))]
+  ["a worker has failed with it", Layer.effectDiscard(Effect.forkScoped(DurableActors.ready))]
 ])(
   "the refusal is an uncaught exception if the fiber that has built the layer has ended, and %s",
   async (_, worker) => {

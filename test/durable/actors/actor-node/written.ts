@@ -6,6 +6,7 @@ import { choosePlan } from "synod/cluster/internal/settings/choosePlan"
 import type { Settings } from "synod/cluster/internal/settings/settings"
 import { ActorArchive, ActorNode } from "synod/durable"
 import { chooseSchema, ownNode, storeOn } from "synod/durable/actors/internal/actor-node/store"
+import * as OldLogger from "../../../old/Logger.js"
 import { add, Counter } from "./support.js"
 
 export type Environment = Record<string, string>
@@ -67,17 +68,17 @@ export const nodes: ReadonlyArray<Environment> = [
 /** Runs an effect with these variables. Returns its result or the message of its error, and its warnings. */
 export const withVariables = async <A>(variables: Environment, effect: Effect.Effect<A, Error>) => {
   const warnings: Array<string> = []
-  const logger = Logger.make(({ logLevel, message }) => {
+  const logger = OldLogger.make(({ logLevel, message }) => {
     if ((typeof logLevel === "string" ? logLevel : logLevel._tag).startsWith("Warn")) warnings.push(String(message))
   })
   const before = { ...process.env }
   Object.assign(process.env, variables)
   try {
     const result = await effect.pipe(
-      Effect.catchAll(({ message }) => Effect.succeed(message)),
+      Effect.catch(({ message }) => Effect.succeed(message)),
       // the default provider of Effect 4 reads the environment only once
       Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromEnv()),
-      Effect.provide(Logger.replace(Logger.defaultLogger, logger)),
+      Effect.provide(Logger.layer([logger])),
       Effect.runPromise
     )
     return { result, warnings }
@@ -118,7 +119,7 @@ export const countWith = (variables: Environment, options: ActorNode.Options = {
 
 /** Returns the backup of a new store in this folder, in which the count is 1. */
 export const backUp = async (data: string) => {
-  const program = Effect.zipRight(add(), Stream.runCollect(ActorArchive.backupStream()))
+  const program = Effect.andThen(add(), Stream.runCollect(ActorArchive.backupStream()))
   const node = ActorNode.layer([Counter], { data, partitions: 1, timeout: "1 minute" })
   const { result } = await withVariables({}, Effect.provide(program, node))
   return Buffer.concat([...result as Iterable<Uint8Array>])

@@ -239,7 +239,7 @@ describe("a step costs what it touches", () => {
       const Waker = shelf({ onWake: () => wake })
       const node = yield* host("a", [Waker], { sleepAfter: 500, maxAwakeBytes: 1 })
       const read = node.run(step(Waker, "x", ({ state }) => state.rings))
-      for (const _ of range(11)) yield* Effect.zipRight(read, Effect.sleep(3_000))
+      for (const _ of range(11)) yield* Effect.andThen(read, Effect.sleep(3_000))
       expect(yield* read).toBe(120)
     })
   })

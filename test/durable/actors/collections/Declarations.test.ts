@@ -17,8 +17,8 @@ describe("a declaration is refused", () => {
   it.each([
     ["a struct as a key", keyed(Schema.Struct({ a: Schema.Int })), /the keys of books must be/],
     ["a key that may be null", keyed(Schema.NullOr(Schema.Int)), /the keys of books must be/],
-    ["a bigint in a key", keyed(Schema.Tuple(Schema.BigIntFromSelf)), /the keys of books must be/],
-    ["bytes as a key", keyed(Schema.Uint8ArrayFromSelf), /the keys of books must be/],
+    ["a bigint in a key", keyed(Schema.Tuple([Schema.BigInt])), /the keys of books must be/],
+    ["bytes as a key", keyed(Schema.Uint8Array), /the keys of books must be/],
     ["a Schema as a collection", { collections: { books: Schema.Int } }, /must be DurableActor.map/],
     ["a dot in a name", { collections: { "a.b": books } }, /the name of a collection .* got "a.b"/],
     ["65 collections", { collections: many(books) }, /at most 64 collections/],

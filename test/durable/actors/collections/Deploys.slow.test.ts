@@ -1,4 +1,4 @@
-import { Effect, Option, Schema } from "effect"
+import { Effect, Option, Schema, SchemaTransformation } from "effect"
 import { Actor, ActorChange, DurableActor, DurableActors } from "synod"
 import { describe, expect, it } from "vitest"
 import { cart, change, Int, optional, refusalOf, served, Text, under, withDefault } from "../deploys/cart.js"
@@ -51,7 +51,7 @@ const stalling = () => {
     Effect.gen(function*() {
       const node = yield* stage.host("victim", [type], options)
       gate.isArmed = true
-      yield* Effect.fork(Effect.exit(node.run(work)))
+      yield* Effect.forkChild(Effect.exit(node.run(work)))
       while (!gate.isShut) yield* Effect.sleep(100)
       yield* Effect.delay(node.kill, 100)
       gate.isArmed = gate.isShut = false
@@ -62,7 +62,7 @@ const stalling = () => {
 describe("a host", () => {
   story("is refused for one row that it cannot read, and says what to write", function*(stage) {
     yield* put(stage, First, numbered(300))
-    const below = (limit) => Int.pipe(Schema.lessThan(limit))
+    const below = (limit) => Int.pipe(Schema.check(Schema.isLessThan(limit)))
     for (
       const [type, text] of [
         [release({ n: below(299) }), /"ann".*row 299 of books.*books\[\]\.n was.*migration\.rows\.books/s],
@@ -79,23 +79,25 @@ describe("a host", () => {
   })
 
   story("finds each row under its key, or is refused", function*(stage) {
-    const [Short, Long] = [Schema.Tuple(Int), Schema.Tuple(Int, Int)]
+    const [Short, Long] = [Schema.Tuple([Int]), Schema.Tuple([Int, Int])]
     const keyed = (key) => release({ n: Int }, { key })
     const old = yield* stage.host("old", [keyed(Long)])
     expect(yield* refusalOf(stage, keyed(Short))).toMatch(/A running host has keys of another type in books/)
     yield* old.run(together(range(8), (i) => settle(keyed(Long), `${i}`, "lyon")))
     yield* old.stop
     yield* put(stage, keyed(Short), [[[1], { n: 1 }]])
-    const Filled = Schema.transform(Short, Long, { decode: ([a]) => [a, 0], encode: ([a]) => [a] })
+    const Filled = Short.pipe(
+      Schema.decodeTo(Long, SchemaTransformation.transform({ decode: ([a]) => [a, 0], encode: ([a]) => [a] }))
+    )
     for (const key of [Long, Filled]) expect(yield* refusalOf(stage, keyed(key))).toMatch(/No migration changes keys/)
-    const found = yield* visit(stage, keyed(Schema.Union(Text, Schema.Array(Int))), function*({ books }) {
+    const found = yield* visit(stage, keyed(Schema.Union([Text, Schema.Array(Int)])), function*({ books }) {
       return yield* get(books, [1])
     })
     expect(found).toEqual({ n: 1 })
   })
 
   story("goes back past a few rows that it cannot read, and not past most", function*(stage) {
-    const Wide = release({ n: Schema.Union(Int, Text) })
+    const Wide = release({ n: Schema.Union([Int, Text]) })
     yield* under(stage, First, together(range(8), (i) => settle(First, `${i}`, "lyon")))
     yield* put(stage, Wide, [[1, { n: "one" }]])
     yield* put(stage, First, [[1, { n: 1 }]])
@@ -146,7 +148,7 @@ describe("ActorChange.check", () => {
     ["converted rows", First, Cents, "OneWay", /^[^\n]*Version 1 cannot[^\n]*$/],
     ["a wrong `from`", First, release({ n: Int }, following(Without)), "NeedsMigration", /lacks the collection/],
     ["other keys", First, release({ n: Int }, { key: Text }), "NeedsMigration", /No migration changes keys/],
-    ["wider keys", First, release({ n: Int }, { key: Schema.Union(Int, Text) }), "OneWay", /books\[key\] can be/],
+    ["wider keys", First, release({ n: Int }, { key: Schema.Union([Int, Text]) }), "OneWay", /books\[key\] can be/],
     ["a new index", First, indexed((s) => s.city), "Safe", /city is new/],
     ["a changed index", indexed((s) => s.city), indexed((s) => s.rings), "Safe", /city has changed/],
     ["the same index", indexed((s) => s.city), indexed((s) => s.city), "Safe", /^$/]
@@ -169,7 +171,7 @@ describe("the fields of a later release", () => {
   const book = (n) => ({ n, note: `of ${n}`, pages: [{ p: 1, note: `first of ${n}` }, { p: 2, note: `last of ${n}` }] })
   const turned = (one) => ({ ...one, pages: one.pages.toReversed() })
   const begin = (stage, count) =>
-    Effect.zipRight(served(stage, Old, Hotfix), put(stage, Later, range(count).map((n) => [n, book(n)])))
+    Effect.andThen(served(stage, Old, Hotfix), put(stage, Later, range(count).map((n) => [n, book(n)])))
 
   for (const [name, type] of [["rollback", Old], ["hotfix", Hotfix]]) {
     story(`survive the writes of a ${name}`, function*(stage) {
@@ -311,7 +313,7 @@ describe("reminders beyond the first 16", () => {
     )
     yield* remind(stage)
     const node = yield* stage.host("victim", [Next], small)
-    yield* Effect.fork(Effect.exit(node.run(all(DurableActors.migrate(Next)))))
+    yield* Effect.forkChild(Effect.exit(node.run(all(DurableActors.migrate(Next)))))
     yield* Effect.repeat(Effect.sleep(2), { until: () => count > 170 })
     yield* node.kill
     expect(yield* refusalOf(stage, paying({ version: 2 }))).toMatch(/reminder Pay/)
@@ -321,7 +323,7 @@ describe("reminders beyond the first 16", () => {
 
   story("can be discarded", function*(stage) {
     const Plain = cart(Int, 0)
-    yield* Effect.zipRight(under(stage, Plain, Effect.void), remind(stage))
+    yield* Effect.andThen(under(stage, Plain, Effect.void), remind(stage))
     const waiting = yield* under(stage, Plain, all(DurableActors.waitingMessages))
     yield* under(stage, Plain, together(waiting.slice(100), ({ key }) => DurableActors.discard(key)))
     expect([yield* sumUnder(stage, Euros), yield* rowCount(stage), yield* stage.keys("reminders")]).toEqual([
@@ -374,7 +376,7 @@ describe("an array that moves into a collection", () => {
       })))
     }
     expect(yield* rowCount(stage)).toBe(0)
-    yield* Effect.zipRight(node.run(settle(Moved, "ann", "lyon")), node.stop)
+    yield* Effect.andThen(node.run(settle(Moved, "ann", "lyon")), node.stop)
     expect(yield* read(stage, Done)).toEqual(numbered(3))
   }, { crashes: true })
 
@@ -389,7 +391,7 @@ describe("an array that moves into a collection", () => {
   ) {
     story(`obeys a first step that ${name}`, function*(stage) {
       yield* fill(stage, range(3))
-      expect(yield* under(stage, Moved, Effect.zipRight(step(Moved, "ann", body), booksOf(Moved, "ann")))).toEqual(rows)
+      expect(yield* under(stage, Moved, Effect.andThen(step(Moved, "ann", body), booksOf(Moved, "ann")))).toEqual(rows)
       expect([yield* read(stage, Done), yield* rowCount(stage)]).toEqual([rows, rows.length])
     })
   }
@@ -489,7 +491,13 @@ describe("going back deletes no values of a later release", () => {
 
 story("a row keeps the value that a read has got from a new default without a fixed result", function*(stage) {
   let draws = 0
-  const Coded = release({ n: Int, code: Schema.optionalWith(Int, { default: () => draws++ }) })
+  const Coded = release({
+    n: Int,
+    code: Int.pipe(
+      Schema.withDecodingDefaultType(Effect.sync(() => draws++)),
+      Schema.withConstructorDefault(Effect.sync(() => draws++))
+    )
+  })
   yield* put(stage, First, numbered(3))
   const [one, again] = yield* visit(stage, Coded, function*({ books }) {
     return [yield* get(books, 1), yield* get(books, 1)]
@@ -501,7 +509,13 @@ story("a row keeps the value that a read has got from a new default without a fi
 
 story("a row keeps such a value also if it has become part of a declared failure", function*(stage) {
   let draws = 0
-  const Coded = release({ n: Int, code: Schema.optionalWith(Int, { default: () => draws++ }) })
+  const Coded = release({
+    n: Int,
+    code: Int.pipe(
+      Schema.withDecodingDefaultType(Effect.sync(() => draws++)),
+      Schema.withConstructorDefault(Effect.sync(() => draws++))
+    )
+  })
   yield* put(stage, First, numbered(1))
   const refusal = () =>
     Effect.flip(visit(stage, Coded, function*({ books }) {

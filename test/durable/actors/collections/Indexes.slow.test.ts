@@ -1,4 +1,4 @@
-import { Effect, Schema, Stream } from "effect"
+import { Effect, Latch, Schema, Stream } from "effect"
 import { DurableActors } from "synod"
 import { describe, expect } from "vitest"
 import { Int, optional, under, withDefault } from "../deploys/cart.js"
@@ -17,7 +17,7 @@ const nextName = (host) => `r${starts.set(host, (starts.get(host) ?? 0) + 1).get
 
 /** Runs one release alone, and stops it. */
 const release = (host, type, body) =>
-  Effect.flatMap(host(nextName(host), [type]), (node) => Effect.zipLeft(node.run(body), node.stop))
+  Effect.flatMap(host(nextName(host), [type]), (node) => Effect.tap(node.run(body), node.stop))
 
 describe("an index", () => {
   story("is built for existing actors, without their onWake, and again after a change", function*({ host, keys }) {
@@ -62,13 +62,13 @@ describe("an index", () => {
   })
 
   story("is built although the epoch ends just after a page is read", function*({ host }) {
-    const isRead = Effect.unsafeMakeLatch()
-    const Watched = shelf({ indexes: { city: (info) => (isRead.unsafeOpen(), info.city) } })
+    const isRead = Latch.makeUnsafe()
+    const Watched = shelf({ indexes: { city: (info) => (isRead.openUnsafe(), info.city) } })
     yield* release(host, Plain, populate(Plain, 5))
     const abort = Effect.gen(function*() {
       const { env } = yield* DurableActors.DurableActors
       yield* isRead.await
-      yield* Effect.yieldNow()
+      yield* Effect.yieldNow
       env.driver.abort(0)
     })
     const node = yield* host("a", [Watched])
@@ -85,7 +85,7 @@ describe("an index", () => {
 
   story("names the actor for which its function fails, and is completed when that has changed", function*({ host }) {
     const Decoded = shelf({ indexes: { city: (info) => decodeURI(info.city) } })
-    yield* release(host, Plain, Effect.zipRight(populate(Plain, 5), settle(Plain, "odd", "%")))
+    yield* release(host, Plain, Effect.andThen(populate(Plain, 5), settle(Plain, "odd", "%")))
     const node = yield* host("a", [Decoded])
     expect((yield* node.run(Effect.flip(found(Decoded, "city")))).message).toMatch(/Shelf "odd".*URI malformed/)
     expect(yield* node.run(step(Decoded, "odd", ({ state }) => state.city))).toBe("%")
@@ -135,7 +135,7 @@ describe("an index", () => {
 
   story("answers after the rollback of a version that has changed its values", function*(stage) {
     yield* under(stage, ByCity, populate(ByCity, 20))
-    yield* under(stage, Shouting, Effect.zipRight(found(Shouting, "city"), settle(Shouting, "z", "METZ")))
+    yield* under(stage, Shouting, Effect.andThen(found(Shouting, "city"), settle(Shouting, "z", "METZ")))
     expect(yield* under(stage, ByCity, idsOf(ByCity, "city", { equals: "lyon" }))).toEqual(inLyon)
   })
 
@@ -170,14 +170,17 @@ describe("an index", () => {
             state: Schema.Struct({
               city: Schema.String,
               rings: Int,
-              at: Schema.optionalWith(Int, { default: () => now++ })
+              at: Int.pipe(
+                Schema.withDecodingDefaultType(Effect.sync(() => now++)),
+                Schema.withConstructorDefault(Effect.sync(() => now++))
+              )
             })
           }
       })
       yield* under(stage, Plain, settle(Plain, "x", "lyon"))
       expect((yield* under(stage, Stamped, Effect.flip(found(Stamped, "at")))).message).toMatch(/DurableActors.migrate/)
       const migrate = Effect.delay(Stream.runDrain(DurableActors.migrate(Stamped)), 1_000)
-      expect(yield* under(stage, Stamped, Effect.zipRight(migrate, idsOf(Stamped, "at")))).toEqual(["x"])
+      expect(yield* under(stage, Stamped, Effect.andThen(migrate, idsOf(Stamped, "at")))).toEqual(["x"])
     })
   }
 

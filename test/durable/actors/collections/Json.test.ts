@@ -36,7 +36,7 @@ describe("the option sql", () => {
     yield* under(stage, First, Effect.delay(fill(First, 3, ""), 1_000))
     const query = Effect.delay(idsOf(Next, "city"), 500)
     const node = yield* stage.host("b", [Next])
-    expect(yield* node.run(Effect.zipRight(DurableActors.ready, query))).toEqual(["x"])
+    expect(yield* node.run(Effect.andThen(DurableActors.ready, query))).toEqual(["x"])
     pages = 0
     yield* Effect.sleep(20_000)
     expect(pages).toBe(0)

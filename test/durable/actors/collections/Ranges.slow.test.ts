@@ -6,7 +6,7 @@ import { awkward, bounds, select, takes, without } from "./sorted.js"
 
 const Shelf = shelf()
 
-const below = (count) => Random.nextIntBetween(0, count)
+const below = (count) => Random.nextIntBetween(0, count, { halfOpen: true })
 const pick = (all) => Effect.map(below(all.length), (i) => all[i])
 
 describe("the ranges of a step agree with a sorted list, between its writes and removals", () => {

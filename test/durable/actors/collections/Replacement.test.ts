@@ -12,7 +12,7 @@ const [Old, New] = [withFields({}), withFields({ note: Schema.optional(Schema.St
 describe("a row that one step removes and sets", () => {
   story("inherits no field of another release, whether or not it was cached", function*({ host }) {
     const alone = (name, type, body) =>
-      Effect.flatMap(host(name, [type]), (node) => Effect.zipLeft(node.run(body), node.stop))
+      Effect.flatMap(host(name, [type]), (node) => Effect.tap(node.run(body), node.stop))
     const fill = ({ books }) => [1, 2, 3].forEach((key) => books.set(key, { title: "first", note: "torn" }))
     const replace = function*({ books }) {
       yield* books.get(1)

@@ -1,5 +1,5 @@
 /** A host that has been taken over reads the rows of its successor, until the store tells it so. */
-import { Effect, Option } from "effect"
+import { Effect, Latch, Option } from "effect"
 import { expect } from "vitest"
 import { story } from "../stage.js"
 import { shelf, step } from "./shelf.js"
@@ -20,9 +20,9 @@ const wrap = (store) =>
 story("a handler that crashes on the rows of a later owner is not reported", function*({ host, logged }) {
   const a = yield* host("a", [Shelf], options)
   yield* a.run(step(Shelf, "x", ({ books }) => (books.set(1, "one"), books.set(2, "two"))))
-  const isRemoved = yield* Effect.makeLatch()
+  const isRemoved = yield* Latch.make()
   const sights = []
-  yield* Effect.fork(a.run(Effect.ignore(step(Shelf, "x", function*({ books }) {
+  yield* Effect.forkChild(a.run(Effect.ignore(step(Shelf, "x", function*({ books }) {
     yield* isRemoved.await
     const [size, book] = [yield* books.size, yield* books.get(1)]
     sights.push([size, Option.isSome(book)])
@@ -32,7 +32,7 @@ story("a handler that crashes on the rows of a later owner is not reported", fun
   link.isCut = true
   const b = yield* host("b", [Shelf], options)
   yield* b.run(step(Shelf, "x", ({ books }) => books.remove(1)))
-  yield* Effect.zipRight(isRemoved.open, Effect.sleep(100))
+  yield* Effect.andThen(isRemoved.open, Effect.sleep(100))
   link.isCut = false
   yield* Effect.sleep(10_000)
   expect(sights[0]).toEqual([2, false])

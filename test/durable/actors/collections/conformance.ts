@@ -157,12 +157,12 @@ const collectionLaws = {
     const times = [-1_000, 0, 999, 1e12]
     const cases = Object.entries({
       dates: [Schema.Date, times.map((time) => new Date(time))],
-      instants: [Schema.DateTimeUtc, times.map((time) => DateTime.unsafeMake(time))],
+      instants: [Schema.DateTimeUtc, times.map((time) => DateTime.makeUnsafe(time))],
       brands: [Schema.String.pipe(Schema.brand("Isbn")), ["10", "9"]],
       numerals: [Schema.NumberFromString, [-1, 9, 10]],
-      literals: [Schema.Literal("low", "high", 3, true), [true, 3, "high", "low"]],
+      literals: [Schema.Literals(["low", "high", 3, true]), [true, 3, "high", "low"]],
       nested: [
-        Schema.Tuple(Schema.Array(Schema.String), Schema.Tuple(Schema.Int, Schema.Boolean)),
+        Schema.Tuple([Schema.Array(Schema.String), Schema.Tuple([Schema.Int, Schema.Boolean])]),
         [[[], [9, true]], [["a"], [2, false]], [["a"], [2, true]], [["a"], [10, false]], [["a", ""], [0, false]]]
       ]
     })
@@ -250,14 +250,13 @@ const collectionLaws = {
       const uses = (books) =>
         Effect.forEach(
           Object.values(operations),
-          ([use]) =>
-            Effect.catchAllDefect(use(books, { key: 0, value: "late" }), ({ message }) => Effect.succeed(message))
+          ([use]) => Effect.catchDefect(use(books, { key: 0, value: "late" }), ({ message }) => Effect.succeed(message))
         )
       const refusals = Array(6).fill(expect.stringMatching(/outside of a step/))
       const next = yield* Deferred.make()
       yield* fill("books", volumes(1))
       const [books, fiber] = yield* step(Shelf, "a", function*({ books }) {
-        return [books, yield* Effect.forkDaemon(Effect.zipRight(Deferred.await(next), uses(books)))]
+        return [books, yield* Effect.forkDetach(Effect.andThen(Deferred.await(next), uses(books)))]
       })
       expect(yield* uses(books)).toEqual(refusals)
       yield* step(Shelf, "a", function*() {
@@ -351,7 +350,7 @@ const queryLaws = {
 /** Starts a host, runs a generator there, and stops the host. A busy machine must not look like a lost one. */
 const hostOn = (store) => (types, options, body) =>
   Effect.provide(
-    Effect.zipRight(DurableActors.ready, Effect.gen(body)),
+    Effect.andThen(DurableActors.ready, Effect.gen(body)),
     Layer.provide(DurableActors.layer([types].flat(), { timeout: 60_000, lostAfter: 30_000, ...options }), store)
   )
 

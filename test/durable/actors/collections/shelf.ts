@@ -2,6 +2,7 @@
 import { Effect } from "effect"
 import * as Schema from "effect/Schema"
 import { Actor, DurableActor, DurableActors } from "synod"
+import * as OldSchema from "../../../old/Schema.js"
 import { ask } from "../bank.js"
 import { all } from "../worker.js"
 
@@ -15,7 +16,7 @@ const scripts = []
 /** Returns a message whose handler runs a generator. That gets the collections, `self`, and a `state` that it may replace. */
 export const run = (body) => new Run({ script: scripts.push({ body }) - 1 })
 
-const Part = Schema.Union(Schema.String, Schema.Number, Schema.Boolean, Schema.DateFromSelf)
+const Part = Schema.Union([Schema.String, Schema.Number, Schema.Boolean, OldSchema.DateFromSelf])
 
 export const shelf = (options = {}, name = "Shelf") =>
   DurableActor.make(name, {
@@ -24,7 +25,7 @@ export const shelf = (options = {}, name = "Shelf") =>
     initial: () => ({ city: "", rings: 0 }),
     collections: {
       books: DurableActor.map(Schema.Int, Schema.String),
-      mixed: DurableActor.map(Schema.Union(Part, Schema.Array(Part)), Schema.Int)
+      mixed: DurableActor.map(Schema.Union([Part, Schema.Array(Part)]), Schema.Int)
     },
     ...options
   }).on((self) => ({

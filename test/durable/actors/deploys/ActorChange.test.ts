@@ -3,7 +3,7 @@ import { Actor, ActorChange, SchemaChange } from "synod"
 import { expect, test } from "vitest"
 import { cart, Int, optional, Text, withDefault } from "./cart.js"
 
-const base = { credit: Int, status: Schema.Literal("open", "paid") }
+const base = { credit: Int, status: Schema.Literals(["open", "paid"]) }
 const [Paid, Gift] = ["Paid", "Gift"].map((tag) => Schema.TaggedStruct(tag, {}))
 const pay = (payload = { amount: Int }, success = Int) => [class extends Actor.Request("Pay", { payload, success }) {}]
 const release = (fields = base, options = {}) => cart(fields, {}, { messages: pay(), events: Paid, ...options })
@@ -15,7 +15,12 @@ test.each([
   ["an optional field", release({ ...base, note: optional(Text) }), "Safe", /note is new/],
   ["a field with a default", release({ ...base, fee: withDefault(1) }), "Safe", /fee is new/],
   ["a required field", release({ ...base, fee: Int }), "NeedsMigration", /fee is new and required/],
-  ["a literal", release({ ...base, status: Schema.Literal("open", "paid", "gift") }), "OneWay", /status can be "gift"/],
+  [
+    "a literal",
+    release({ ...base, status: Schema.Literals(["open", "paid", "gift"]) }),
+    "OneWay",
+    /status can be "gift"/
+  ],
   ["a lost literal", release({ ...base, status: Schema.Literal("open") }), "NeedsMigration", /status could be "paid"/],
   ["a silent removal", release(rest), "NeedsMigration", /removed: \["credit"\]/],
   ["a declared removal", release(rest, { removed: ["credit"] }), "OneWay", /credit is declared as removed/],
@@ -57,7 +62,7 @@ test.each([
   ["another answer", release(base, { messages: pay(undefined, Text) }), "NeedsMigration", /Answers are not migrated/],
   [
     "an event",
-    release(base, { events: Schema.Union(Paid, Gift) }),
+    release(base, { events: Schema.Union([Paid, Gift]) }),
     "OneWay",
     /subscribers fail at such an event, unless/
   ],
@@ -112,7 +117,9 @@ test("the verdict names each filter whose code it cannot compare", () => {
     return ActorChange.check([type], [type]).differences.map(({ message, path }) => `${path} ${message}`).join()
   }
   for (const annotations of [undefined, { identifier: "Small" }]) {
-    expect(notesOn(Int.pipe(Schema.filter((n) => n < 10, annotations)))).toMatch(/^Pay.amount .*only if.*same values/)
+    expect(notesOn(Int.pipe(Schema.check(Schema.makeFilter((n) => n < 10, annotations))))).toMatch(
+      /^Pay.amount .*only if.*same values/
+    )
   }
   for (const known of [Schema.Date, Schema.Trimmed, Schema.Finite, Schema.NonEmptyString]) {
     expect(notesOn(known)).toBe("")

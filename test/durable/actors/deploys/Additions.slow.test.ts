@@ -31,7 +31,7 @@ const waiting = all(DurableActors.waitingMessages)
 story("calls of a new message and a new type wait for the end of the deploy", function*({ host }) {
   const old = yield* host("a", [first])
   const next = yield* host("b", [second, wallet])
-  const calls = yield* Effect.fork(
+  const calls = yield* Effect.forkChild(
     next.run(
       together(
         ids,
@@ -61,7 +61,7 @@ story("a call of a removed message waits while a host still has it", function*({
   const removed = ["Bonus", "Mail"]
   const canary = yield* host("b", [cart({ n: Int }, { n: 0 }, { messages: [Credit], handlers, removed })])
   yield* Effect.sleep(3_000)
-  const calls = yield* Effect.fork(old.run(together(ids, (id) => tell(second, id, new Bonus({ amount: 5 })))))
+  const calls = yield* Effect.forkChild(old.run(together(ids, (id) => tell(second, id, new Bonus({ amount: 5 })))))
   yield* Effect.delay(canary.stop, 3_000)
   yield* Fiber.join(calls)
 })
@@ -113,7 +113,7 @@ story("with deadLetterUnknownAfter they become dead letters, which a later relea
   // the first dead letter for the cart of bob holds the later sends back
   const resend = Effect.flatMap(deadLetters, Effect.forEach(({ key }) => DurableActors.resend(key, { force: true })))
   const both = Effect.delay(Effect.all([change(wallet, "bob"), change(second, "bob")]), 3_000)
-  expect(yield* under(stage, [second, wallet], Effect.zipRight(resend, both))).toEqual([{ n: 30 }, { n: 35 }])
+  expect(yield* under(stage, [second, wallet], Effect.andThen(resend, both))).toEqual([{ n: 30 }, { n: 35 }])
 })
 
 story("a hotfix makes no dead letter of a message that another host knows", function*(stage) {
@@ -136,7 +136,7 @@ story("a hotfix makes no dead letter of a message that another host knows", func
 
 story("a subscriber fails at an event that its release lacks, unless it opts to skip", function*(stage) {
   const [Paid, Gift] = ["Paid", "Gift"].map((tag) => Schema.TaggedStruct(tag, {}))
-  const [before, after] = [Paid, Schema.Union(Paid, Gift)].map((events) => cart({ n: Int }, { n: 0 }, { events }))
+  const [before, after] = [Paid, Schema.Union([Paid, Gift])].map((events) => cart({ n: Int }, { n: 0 }, { events }))
   yield* visit(stage, after, (_, self) => ["Paid", "Gift", "Paid"].forEach((_tag) => self.publish({ _tag })))
   const read = (options) =>
     Effect.flatMap(
@@ -173,9 +173,7 @@ story(
 )
 
 story("a message does not lose an optional field that has only one value", function*({ caller, host }) {
-  class Trial
-    extends Actor.Message("Credit", { isDryRun: Schema.optionalWith(Schema.Literal(true), { exact: true }) })
-  {}
+  class Trial extends Actor.Message("Credit", { isDryRun: Schema.optionalKey(Schema.Literal(true)) }) {}
   const later = cart({ n: Int }, { n: 0 }, { messages: [Trial] })
   yield* host("a", [first])
   const client = yield* caller("c", [later])

@@ -2,12 +2,13 @@ import { Effect, HashMap, Option, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { expect, test } from "vitest"
 import { hashMapOf, optionOf } from "../../../network/codec/containers.js"
+import * as OldSchema from "../../../old/Schema.js"
 import { ask, tell } from "../bank.js"
 import { story } from "../stage.js"
 import { all } from "../worker.js"
 import { cart, change, ids, Int, optional, refusalOf, served, Text, under, visit, withDefault } from "./cart.js"
 
-const { Array: List, Struct } = Schema
+const { Array: List } = Schema
 const plain = cart({ items: Int }, { items: 0 })
 const credited = cart({ items: Int, credit: optional(Int) }, { items: 0 })
 
@@ -25,7 +26,7 @@ story("two branches of releases keep the fields of each other", function*(stage)
   expect(yield* under(stage, merged, all(DurableActors.keptStates(merged)))).toEqual([])
 })
 
-const line = (fields) => Struct({ sku: Text, count: Int, ...fields })
+const line = (fields) => Schema.Struct({ sku: Text, count: Int, ...fields })
 const order = (fields, options?) => cart({ lines: List(line(fields)), total: Int }, { lines: [], total: 0 }, options)
 const [short, noted] = [order({}), order({ note: optional(Text) })]
 const [a, b] = [{ sku: "a", count: 1 }, { sku: "b", count: 1 }]
@@ -79,8 +80,8 @@ story("a state that takes most of a step can be kept aside", function*(stage) {
 })
 
 const containers = {
-  record: [(of) => Schema.Record({ key: Text, value: of }), (v) => ({ k: v }), (c) => c.k],
-  map: [(of) => Schema.ReadonlyMapFromSelf({ key: Int, value: of }), (v) => new Map([[7, v]]), (c) => c.get(7)],
+  record: [(of) => Schema.Record(Text, of), (v) => ({ k: v }), (c) => c.k],
+  map: [(of) => OldSchema.ReadonlyMapFromSelf({ key: Int, value: of }), (v) => new Map([[7, v]]), (c) => c.get(7)],
   HashMap: [
     (of) => hashMapOf(Text, of),
     (v) => HashMap.make(["k", v]),
@@ -88,7 +89,7 @@ const containers = {
   ],
   option: [optionOf, Option.some, Option.getOrThrow],
   "nullable struct": [Schema.NullOr, (v) => v, (c) => c],
-  tuple: [(of) => Schema.Tuple(Int, of), (v) => [1, v], (c) => c[1]]
+  tuple: [(of) => Schema.Tuple([Int, of]), (v) => [1, v], (c) => c[1]]
 }
 
 for (const [name, [schemaOf, wrap, unwrap]] of Object.entries(containers)) {
@@ -116,7 +117,7 @@ story("a declared name works in both directions, and through a second one", func
 
 story("a rename reaches into lists, recursive structs and waiting messages", function*(stage) {
   const release = (name, renamed?) => {
-    const Node = Struct({ [name]: Int, children: List(Schema.suspend(() => Node)) })
+    const Node = Schema.Struct({ [name]: Int, children: List(Schema.suspend(() => Node)) })
     class Pay extends Actor.Message("Pay", { [name]: Int }) {}
     const handlers = { Pay: (state, message) => ({ ...state, paid: message[name] }) }
     return [cart({ trees: List(Node), paid: Int }, { trees: [], paid: 0 }, { renamed, messages: [Pay], handlers }), Pay]
@@ -133,7 +134,7 @@ story("a rename reaches into lists, recursive structs and waiting messages", fun
 
 story("only a declared removal deletes a value, and only at its path", function*(stage) {
   const release = (fields, options?) => {
-    const Address = Struct({ city: Text, ...fields })
+    const Address = Schema.Struct({ city: Text, ...fields })
     return cart({ home: Address, work: Address }, { home: { city: "" }, work: { city: "" } }, options)
   }
   const full = release({ zip: optional(Int) })
@@ -185,7 +186,7 @@ story("a number that equals `initial` is stored by a command, and not by a query
     DurableActor.make("Fee", { messages: [Reset, Get], state: Int, initial: () => initial })
       .on({ Reset: () => 5, Get: (fee) => Actor.reply(fee, fee) })
   const [five, nine] = [release(5), release(9)]
-  yield* under(stage, five, Effect.zipRight(tell(five, "set", new Reset()), ask(five, "read", new Get())))
+  yield* under(stage, five, Effect.andThen(tell(five, "set", new Reset()), ask(five, "read", new Get())))
   expect(yield* under(stage, nine, Effect.forEach(["set", "read"], (id) => ask(nine, id, new Get())))).toEqual([5, 9])
 })
 
@@ -235,7 +236,7 @@ story("a canary stores no migration while the earlier host restarts after a cras
   expect(yield* back.run(Effect.forEach(ids, (id) => change(plain, id)))).toEqual(ids.map(() => ({ items: 1 })))
 })
 
-const payment = (fields) => Struct({ cents: Int, ...fields })
+const payment = (fields) => Schema.Struct({ cents: Int, ...fields })
 const payments = (Payment) =>
   cart({ queue: List(Payment), open: Payment, hold: optional(Payment) }, { queue: [], open: { cents: 0 } })
 const [anonymous, addressed] = [payments(payment({})), payments(payment({ to: optional(Text) }))]
@@ -302,9 +303,9 @@ story("a rebuilt struct that may be another one gets no field, which stays in th
 
 story("a field is carried behind hundreds of other differences", function*(stage) {
   const release = (more) => {
-    const Part = Struct({ n: Int, ...more && { x: optional(Int), y: optional(Int), z: optional(Int) } })
+    const Part = Schema.Struct({ n: Int, ...more && { x: optional(Int), y: optional(Int), z: optional(Int) } })
     const parts = Object.fromEntries(Array.from({ length: 80 }, (_, i) => [`p${i}`, optional(Part)]))
-    return cart({ ...parts, z: optional(Struct({ n: Int, ...more && { credit: optional(Int) } })) }, {})
+    return cart({ ...parts, z: optional(Schema.Struct({ n: Int, ...more && { credit: optional(Int) } })) }, {})
   }
   yield* served(stage, release(false))
   yield* visit(stage, release(true), { z: { n: 1, credit: 500 } })
@@ -314,7 +315,7 @@ story("a field is carried behind hundreds of other differences", function*(stage
 
 story("a removal does not reach a struct that only looks like its own", function*(stage) {
   const release = (note, options?) =>
-    cart({ items: List(Struct({ items: Int, ...note })), ...note }, { items: [] }, options)
+    cart({ items: List(Schema.Struct({ items: Int, ...note })), ...note }, { items: [] }, options)
   const full = release({ note: optional(Text) })
   yield* visit(stage, full, { note: "top", items: [{ items: 1, note: "inner" }] })
   expect(yield* refusalOf(stage, release({}, { removed: ["note"] }))).toMatch(/has a value in items.note/)
@@ -363,7 +364,10 @@ story("only an object that carries a value has a symbol, and a spread of another
     { n: 0, draft: { n: 0 }, other: { n: 0 } }
   ]
   const of = (more) =>
-    cart({ n: Int, draft: Struct({ n: Int, ...more }), other: Struct({ n: Int, ...more }), ...more }, empty)
+    cart(
+      { n: Int, draft: Schema.Struct({ n: Int, ...more }), other: Schema.Struct({ n: Int, ...more }), ...more },
+      empty
+    )
   yield* served(stage, of({}))
   yield* visit(stage, of({ x: optional(Int) }), full)
   yield* visit(
@@ -376,7 +380,7 @@ story("only an object that carries a value has a symbol, and a spread of another
 
 story("the values of a HashMap with objects as keys keep their own fields", function*(stage) {
   const release = (fields) =>
-    cart({ n: Int, map: hashMapOf(Struct({ id: Int }), payment(fields)) }, { n: 0, map: HashMap.empty() })
+    cart({ n: Int, map: hashMapOf(Schema.Struct({ id: Int }), payment(fields)) }, { n: 0, map: HashMap.empty() })
   const [before, after] = [release({}), release({ to: optional(Text) })]
   let found
   yield* served(stage, before)

@@ -31,7 +31,7 @@ const faulty = (fault) => (store) => {
   const scan = (ranges) =>
     Effect.suspend(() => {
       const isHit = ranges[0].table === "schemas" && ranges[0].after.startsWith("rank/") && left! > 0 && left!-- > 0
-      return Effect.tap(Effect.zipRight(isHit ? fault : Effect.void, store.scan(ranges)), (pages) => {
+      return Effect.tap(Effect.andThen(isHit ? fault : Effect.void, store.scan(ranges)), (pages) => {
         if (ranges.some(({ table }, i) => table === "jobs" && pages[i].rows.length > 0)) left ??= 3
       })
     })

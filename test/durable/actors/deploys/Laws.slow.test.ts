@@ -1,10 +1,12 @@
 /** The rules for a changed Schema of a state, which replicated machines and durable actors have in common. */
 import { assert, describe, it } from "@effect/vitest"
-import { Cause, Effect, Exit, Layer, Logger, LogLevel, Schema } from "effect"
+import { Cause, Effect, Exit, Layer, Logger, Schema } from "effect"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, Raft, ReplicatedStateMachine, Storage } from "synod"
+import * as OldLogger from "../../../old/Logger.js"
+import * as OldLogLevel from "../../../old/LogLevel.js"
 import { going } from "../../../virtualTime.js"
 
-const { Int, Literal, String, Struct, optional, optionalWith } = Schema
+const { Int, String, optional } = Schema
 
 /** Each adapter starts a release with the state `{ items, ...fields }`, merges a change into it, and reads it. */
 const adapters = {
@@ -46,9 +48,13 @@ class Change extends Actor.Request("Change", { payload: { json: String }, succes
 class Read extends Actor.Request("Read", { success: String }) {}
 
 const credit = optional(Int)
-const withDefault = (value) => optionalWith(Int, { default: () => value })
+const withDefault = (value) =>
+  Int.pipe(
+    Schema.withDecodingDefaultType(Effect.sync(() => value)),
+    Schema.withConstructorDefault(Effect.sync(() => value))
+  )
 const release = (fields = {}, initial = {}, edits = {}) => ({
-  state: Struct({ items: Int, ...fields }),
+  state: Schema.Struct({ items: Int, ...fields }),
   initial: { items: 0, ...initial },
   ...edits
 })
@@ -56,21 +62,21 @@ const release = (fields = {}, initial = {}, edits = {}) => ({
 describe.each(Object.entries(adapters))("%s", (_, { mayRefuse, run }) => {
   /** `deploy` starts one release after the other on the same disk. `said` has its warnings and its refusal. */
   const law = (name, body) =>
-    it.scoped(name, () =>
+    it.effect(name, () =>
       going(
         Effect.gen(function*() {
           const disk = Layer.succeedContext(yield* Layer.build(Storage.layerMemory))
           const deploy = (definition, change?) => {
             const lines = []
-            const logger = Logger.make(({ logLevel, message }) => {
-              if (LogLevel.greaterThanEqual(logLevel, LogLevel.Warning)) lines.push([message].flat().join(" "))
+            const logger = OldLogger.make(({ logLevel, message }) => {
+              if (OldLogLevel.greaterThanEqual(logLevel, "Warn")) lines.push([message].flat().join(" "))
             })
             return run(definition, change).pipe(
               Effect.scoped,
               Effect.provide(
                 Layer.provideMerge(Raft.layer({ node: "a", nodes: ["a"] }), Layer.merge(Network.layerMemory(), disk))
               ),
-              Effect.provide(Logger.replace(Logger.defaultLogger, logger)),
+              Effect.provide(Logger.layer([logger])),
               Effect.exit,
               Effect.map((exit) => {
                 const refusal = Exit.isFailure(exit) ? Cause.squash(exit.cause).message : undefined
@@ -149,7 +155,7 @@ describe.each(Object.entries(adapters))("%s", (_, { mayRefuse, run }) => {
   })
 
   law("is not bound by a Schema that has stored nothing", function*({ serve }) {
-    const of = (...more) => release({ status: Literal("open", "paid", ...more) }, { status: "open" })
+    const of = (...more) => release({ status: Schema.Literals(["open", "paid", ...more]) }, { status: "open" })
     yield* serve(of(), { status: "paid" })
     yield* serve(of("gfit"))
     assert.deepStrictEqual((yield* serve(of("gift"))).state, { items: 0, status: "paid" })

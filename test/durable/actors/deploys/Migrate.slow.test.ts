@@ -80,7 +80,7 @@ story("it continues after a kill, without a further call, and converts nothing t
 story("it waits for the last earlier host, and a rollback undoes its verdict", function*(stage) {
   const old = yield* stage.host("a", [euros])
   const next = yield* stage.host("b", [both])
-  const run = yield* Effect.fork(next.run(all(DurableActors.migrate(both))))
+  const run = yield* Effect.forkChild(next.run(all(DurableActors.migrate(both))))
   yield* Effect.sleep(3_000)
   yield* old.stop
   const statuses = yield* Fiber.join(run)
@@ -96,7 +96,7 @@ story("an actor whose migration throws is named, and the others are converted", 
   yield* fill(stage)
   yield* visit(stage, euros, { n: 7 }, "3")
   const node = yield* stage.host("a", [picky])
-  const run = yield* Effect.fork(node.run(Stream.runDrain(DurableActors.migrate(picky))))
+  const run = yield* Effect.forkChild(node.run(Stream.runDrain(DurableActors.migrate(picky))))
   expect(yield* node.run(Effect.delay(DurableActors.migrationStatus(picky), 10_000)))
     .toMatchObject({ converted: count, finishedPartitions: 3, obstacles: [expect.stringMatching(/Cart "3"/)] })
   isFixed = true

@@ -6,7 +6,7 @@ import { deadLetters, outcomeOf, story } from "../stage.js"
 import { cart, change, Int, under, visit } from "./cart.js"
 
 const [wide, narrow] = [100, 10].map((limit) => {
-  const Amount = Int.pipe(Schema.filter((n) => n < limit))
+  const Amount = Int.pipe(Schema.check(Schema.makeFilter((n) => n < limit)))
   class Credit extends Actor.Message("Credit", { amount: Amount }) {}
   const handlers = { Credit: ({ n }, { amount }) => ({ n: n + amount }) }
   return {
@@ -20,7 +20,7 @@ story("a state that a narrower filter rejects is kept, and so are the sends to i
   yield* visit(stage, wide.type, { n: 50 })
   expect(yield* under(stage, narrow.type, outcomeOf(change(narrow.type, "ann", { n: 1 })))).toBe("Unsupported")
   const send = change(narrow.type, "bob", (_, self) => self.send(narrow.type, "ann", narrow.credit(1)))
-  expect(yield* under(stage, narrow.type, Effect.zipRight(send, later(deadLetters)))).toEqual([])
+  expect(yield* under(stage, narrow.type, Effect.andThen(send, later(deadLetters)))).toEqual([])
   expect(yield* under(stage, wide.type, later(change(wide.type, "ann")))).toEqual({ n: 51 })
 })
 
@@ -34,7 +34,7 @@ story("sends and reminders that a narrower filter rejects can be resent after a 
   const letters = yield* under(
     stage,
     narrow.type,
-    Effect.zipRight(operate(narrow, DurableActors.resume), later(deadLetters))
+    Effect.andThen(operate(narrow, DurableActors.resume), later(deadLetters))
   )
   expect(letters).toHaveLength(2)
   expect(stage.logged(/Credit for Cart cannot be read/)).not.toEqual([])

@@ -47,7 +47,7 @@ story("a removal still deletes after a host has restarted during its deploy", fu
   const [a, b] = [yield* stage.host("a", [first]), yield* stage.host("b", [first])]
   yield* a.run(change(first, "ann", { coupon: 1 }))
   const canary = yield* stage.host("c", [second])
-  yield* Effect.zipRight(a.stop, stage.host(a, [first]))
+  yield* Effect.andThen(a.stop, stage.host(a, [first]))
   yield* Effect.all([a.stop, b.stop, canary.stop])
   yield* visit(stage, hotfix, { n: 1 })
   expect(yield* visit(stage, first)).toEqual({ n: 1 })

@@ -51,7 +51,7 @@ for (
     const a = yield* stage.host("a", [before()])
     expect(yield* refusalOf(stage, after())).toMatch(new RegExp(`host a runs another release.*was a ${move}.*stop all`))
     yield* a.kill
-    const next = yield* Effect.fork(together(["b", "c"], (name) => stage.host(name, [after()])))
+    const next = yield* Effect.forkChild(together(["b", "c"], (name) => stage.host(name, [after()])))
     const { message } = yield* Effect.delay(Effect.flip(stage.host(a, [before()])), 5_300)
     expect(message).toMatch(/runs another release.*Credit was a/)
     yield* Fiber.join(next)

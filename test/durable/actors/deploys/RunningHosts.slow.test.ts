@@ -47,18 +47,18 @@ for (
     expect(refusal).toMatch(/host a runs another release.*stop all hosts/)
     expect(refusal).toMatch(remedy)
     expect(yield* stage.keys("schemas")).toEqual(rows)
-    expect(yield* a.run(Effect.zipRight(before.pay, before.total))).toBe(whole)
+    expect(yield* a.run(Effect.andThen(before.pay, before.total))).toBe(whole)
   })
 }
 
 for (const end of ["stop", "kill"]) {
   story(`a required field can follow a ${end} of all hosts, and going back needs a stop too`, function*(stage) {
     const hosts = [yield* stage.host("a", [old.type]), yield* stage.host("b", [old.type])]
-    yield* hosts[0].run(Effect.zipRight(old.pay, old.total))
+    yield* hosts[0].run(Effect.andThen(old.pay, old.total))
     yield* together(hosts, (host) => host[end])
     const next = yield* together(["c", "d"], (name) => stage.host(name, [required.type]))
     expect(yield* refusalOf(stage, old.type)).toMatch(/runs another release.*Credit.*memo/)
-    expect(yield* next[0].run(Effect.zipRight(required.pay, required.total))).toBe(whole)
+    expect(yield* next[0].run(Effect.andThen(required.pay, required.total))).toBe(whole)
     yield* together(next, (host) => host[end])
     expect(yield* under(stage, old.type, old.total)).toBe(whole)
   })
@@ -76,13 +76,13 @@ for (const end of ["stop", "kill"]) {
     story(`an earlier host that was down after a ${end} cannot join a release that ${edit}`, function*(stage) {
       const a = yield* stage.host("a", [before.type])
       yield* a[end]
-      const next = yield* Effect.fork(stage.host("b", [after.type]))
+      const next = yield* Effect.forkChild(stage.host("b", [after.type]))
       // it returns just after the admission of the other, while the store still lists a killed host
       yield* Effect.sleep(5_300)
       const { message } = yield* Effect.flip(stage.host(a, [before.type]))
       expect(message).toMatch(/host b runs another release.*earlier release can send Credit.*stop all hosts/)
       const b = yield* Fiber.join(next)
-      expect(yield* b.run(Effect.zipRight(after.pay, after.total))).toBe(whole)
+      expect(yield* b.run(Effect.andThen(after.pay, after.total))).toBe(whole)
       yield* b.stop
       expect(yield* under(stage, before.type, before.total)).toBe(whole)
     })
@@ -111,7 +111,7 @@ story("an addition is deployed and taken back host by host", function*(stage) {
     const other = yield* stage.host(name, [next.type])
     yield* host.stop
     host = other
-    expect(yield* host.run(Effect.zipRight(next.pay, next.total))).toBe(whole)
+    expect(yield* host.run(Effect.andThen(next.pay, next.total))).toBe(whole)
   }
 })
 
@@ -130,7 +130,7 @@ for (const [i, order] of [[old, required], [required, old]].entries()) {
       expect(outcomes.filter(Boolean)).toHaveLength(1)
       const winner = outcomes.findIndex(Boolean)
       const { pay, total } = order[winner]
-      expect(yield* outcomes[winner].run(Effect.zipRight(pay, total))).toBe(whole)
+      expect(yield* outcomes[winner].run(Effect.andThen(pay, total))).toBe(whole)
     }, { wrap: (store) => ({ ...store, coordinate: (...given) => Effect.delay(store.coordinate(...given), 2) }) })
   }
 }
@@ -145,7 +145,7 @@ story("a release that returns after a rollback must read what was stored meanwhi
 
 /** Lets hosts of the old release try to pay. They must have been refused, and no money may be missing at `next`. */
 function* expectBarred(hosts, next) {
-  yield* together(hosts, (host) => Effect.zipRight(host.resume, host.run(outcomeOf(old.pay))))
+  yield* together(hosts, (host) => Effect.andThen(host.resume, host.run(outcomeOf(old.pay))))
   yield* Effect.sleep(5_000)
   for (const host of hosts) {
     yield* host.run(outcomeOf(old.pay))
@@ -186,7 +186,7 @@ story("a release whose first host hangs just before it bars another does so at i
   const a = yield* stage.host("a", [old.type])
   yield* a.pause
   yield* under(stage, old.type, Effect.sleep(10_000))
-  yield* Effect.fork(Effect.exit(stage.host("c", [required.type])))
+  yield* Effect.forkChild(Effect.exit(stage.host("c", [required.type])))
   yield* Effect.sleep(10_000)
   expect(stalls).toBeGreaterThan(0)
   yield* expectBarred([a], yield* stage.host("d", [required.type]))
@@ -195,7 +195,7 @@ story("a release whose first host hangs just before it bars another does so at i
     ...store,
     coordinate: (writes, ...rest) =>
       store.node === "c" && writes.some(({ key }) => key.startsWith("#barred/"))
-        ? Effect.zipRight(Effect.sync(() => stalls++), Effect.delay(store.coordinate(writes, ...rest), 120_000))
+        ? Effect.andThen(Effect.sync(() => stalls++), Effect.delay(store.coordinate(writes, ...rest), 120_000))
         : store.coordinate(writes, ...rest)
   })
 })
@@ -206,7 +206,7 @@ story("a frozen host continues after a compatible deploy, and after one that was
     yield* a.pause
     for (const { type } of releases) yield* under(stage, type, Effect.sleep(5_000))
     yield* a.resume
-    expect(yield* a.run(Effect.zipRight(old.pay, old.total))).toBe(whole)
+    expect(yield* a.run(Effect.andThen(old.pay, old.total))).toBe(whole)
   }
 })
 
@@ -217,12 +217,12 @@ story("what a host without heartbeats stores during an admission counts too", fu
   const a = yield* stage.host("a", [old.type])
   yield* a.run(old.total)
   muted.add("a")
-  const refusal = yield* Effect.fork(refusalOf(stage, required.type))
+  const refusal = yield* Effect.forkChild(refusalOf(stage, required.type))
   yield* Effect.sleep(4_000)
   yield* a.run(change(old.type, "ann", (_, self) => self.remind("pay", { after: "1 day" }, old.credit)))
   expect(yield* Fiber.join(refusal)).toMatch(/reminder Credit for Cart "ann"/)
   muted.clear()
-  expect(yield* a.run(Effect.zipRight(old.pay, old.total))).toBe(whole)
+  expect(yield* a.run(Effect.andThen(old.pay, old.total))).toBe(whole)
 }, {
   wrap: (store) => {
     const coordinate = (...given) =>
@@ -238,7 +238,7 @@ story("a heartbeat that reaches the store after its host has ended refuses no re
   yield* a.run(old.total)
   const [earlier] = heartbeats.get("a")
   yield* Effect.delay(a.kill, 1_000)
-  yield* Effect.fork(Effect.delay(stage.store.coordinate(earlier, []), 1_000))
+  yield* Effect.forkChild(Effect.delay(stage.store.coordinate(earlier, []), 1_000))
   const b = yield* starts(stage, "b", required)
   expect(b && (yield* b.run(required.total))).toBe(whole)
 }, {

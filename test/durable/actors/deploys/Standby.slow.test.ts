@@ -25,9 +25,9 @@ story("the first host of a release that adds a type gets only its share", functi
 
 story("a host that stands by and is cut off is not ready, and displaces nobody", function*({ cluster, host, store }) {
   const server = yield* host("server", [Loyalty, Cart])
-  const script = yield* Effect.zipLeft(host("script", [Loyalty]), Effect.sleep(1_000))
+  const script = yield* Effect.tap(host("script", [Loyalty]), Effect.sleep(1_000))
   const before = yield* routesOf(store)
-  yield* Effect.zipRight(cluster.cut(script, server), Effect.sleep(10_000))
+  yield* Effect.andThen(cluster.cut(script, server), Effect.sleep(10_000))
   expect(yield* routesOf(store)).toEqual(before)
   expect(yield* health(script)).toMatchObject({ isReady: false })
 }, wide)

@@ -21,7 +21,7 @@ describe("a host that lacks a type", () => {
 
   story("serves while that one is down, and gives all back", function*({ host, store }) {
     const server = yield* host("server", [Loyalty, Cart])
-    const script = yield* Effect.zipLeft(host("script", [Loyalty]), Effect.sleep(1_000))
+    const script = yield* Effect.tap(host("script", [Loyalty]), Effect.sleep(1_000))
     yield* server.kill
     yield* addAll(script, Loyalty)
     yield* addAll(yield* host(server, [Loyalty, Cart]), Cart)
@@ -33,7 +33,7 @@ describe("a host that lacks a type", () => {
     yield* addAll(former[0], Cart)
     const next = []
     for (const node of former) {
-      next.push(yield* Effect.zipLeft(host(`${node.name}2`, [Loyalty, Coupon]), Effect.sleep(1_000)))
+      next.push(yield* Effect.tap(host(`${node.name}2`, [Loyalty, Coupon]), Effect.sleep(1_000)))
       expect(yield* health(next.at(-1))).toMatchObject({ isReady: true })
       yield* addAll(node, Cart)
       yield* node.stop

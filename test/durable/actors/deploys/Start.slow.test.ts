@@ -6,7 +6,7 @@ import { outcomeOf, story } from "../stage.js"
 import { all } from "../worker.js"
 import { cart, change, ids, Int, optional, refusalOf, served, Text, under, visit, withDefault } from "./cart.js"
 
-const statuses = (literals, fields = {}) => cart({ status: Schema.Literal(...literals), ...fields }, { status: "open" })
+const statuses = (literals, fields = {}) => cart({ status: Schema.Literals(literals), ...fields }, { status: "open" })
 const [plain, gift] = [statuses(["open", "paid"]), statuses(["open", "paid", "gift"])]
 const hotfix = statuses(["open", "paid"], { note: optional(Text) })
 
@@ -148,8 +148,6 @@ story("a forgotten rename is found in a list and in the rows of a collection", f
 
 const inner = (fields) => optional(Schema.Struct({ n: Int, ...fields }))
 
-const { Struct } = Schema
-
 for (
   const [what, fields, name] of [
     ["nothing", {}, "newName"],
@@ -198,7 +196,7 @@ story("a field whose removal was taken back stays in the next release", function
 })
 
 story("a migration moves a value into a new struct, unless its `from` already lacks the field", function*(stage) {
-  const [flat, fields] = [cart({ credit: Int }, { credit: 0 }), { wallet: optional(Struct({ credit: Int })) }]
+  const [flat, fields] = [cart({ credit: Int }, { credit: 0 }), { wallet: optional(Schema.Struct({ credit: Int })) }]
   const release = (from, state) => cart(fields, {}, { version: 2, migration: { from, state } })
   yield* visit(stage, flat, { credit: 100 })
   expect(yield* refusalOf(stage, release(cart(fields, {}), (state) => state))).toMatch(
@@ -371,7 +369,7 @@ class Ping extends Actor.Message("Ping") {}
 
 /** A type that shares no message with a cart. */
 const stranger = (name, fields) =>
-  DurableActor.make(name, { messages: [Ping], state: Struct(fields), initial: () => ({ euros: 0, text: "" }) })
+  DurableActor.make(name, { messages: [Ping], state: Schema.Struct(fields), initial: () => ({ euros: 0, text: "" }) })
     .on({ Ping: (state) => state })
 
 story("stored actors of a type that the layer lacks are named", function*(stage) {

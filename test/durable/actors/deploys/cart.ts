@@ -49,5 +49,9 @@ export const refusalOf = (stage, type) =>
   Effect.map(Effect.flip(under(stage, type, DurableActors.ready)), ({ message }) => message)
 
 export const { Int, optional, String: Text } = Schema
-export const withDefault = (value) => Schema.optionalWith(Schema.Int, { default: () => value })
+export const withDefault = (value) =>
+  Schema.Int.pipe(
+    Schema.withDecodingDefaultType(Effect.sync(() => value)),
+    Schema.withConstructorDefault(Effect.sync(() => value))
+  )
 export const ids = Array.from({ length: 16 }, (_, i) => `id${i}`)

@@ -1,4 +1,4 @@
-import { Effect, Layer, Stream } from "effect"
+import { Effect, Latch, Layer, Stream } from "effect"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import { get } from "node:https"
@@ -189,7 +189,7 @@ describe("the API for operators", () => {
   })
 
   it("breaks a backup off when its client leaves or its token is revoked, and frees the snapshot", async () => {
-    const [tokensFile, rows] = [fileOf(tokens), Effect.unsafeMakeLatch()]
+    const [tokensFile, rows] = [fileOf(tokens), Latch.makeUnsafe()]
     let open = 0
     const { send, url } = await served({ tokensFile }, (store) => ({
       ...store,
@@ -202,7 +202,7 @@ describe("the API for operators", () => {
           const isLate = (ranges) => ranges.some(({ table }) => table === "reminders")
           return {
             ...own,
-            scan: (ranges) => Effect.zipRight(isLate(ranges) ? rows.await : Effect.void, own.scan(ranges))
+            scan: (ranges) => Effect.andThen(isLate(ranges) ? rows.await : Effect.void, own.scan(ranges))
           }
         })
     }))
@@ -214,7 +214,7 @@ describe("the API for operators", () => {
     const revoked = await backup(url)
     writeFileSync(tokensFile, JSON.stringify(JSON.parse(tokens).slice(0, -1)))
     await soon(async () => (await send("/api/session")).status).toBe(401)
-    rows.unsafeOpen()
+    rows.openUnsafe()
     await expect(revoked.arrayBuffer()).rejects.toThrow("terminated")
     await soon(() => open).toBe(0)
   }, 40_000)
@@ -288,15 +288,15 @@ describe("the API for operators", () => {
   })
 
   it("answers probes and scrapes while reads wait for a silent store, and frees their places", async () => {
-    const store = Effect.unsafeMakeLatch(true)
-    const held = (call) => (...given) => Effect.zipRight(store.await, call(...given))
+    const store = Latch.makeUnsafe(true)
+    const held = (call) => (...given) => Effect.andThen(store.await, call(...given))
     const { send } = await served(
       { tokens },
       (own) => ({ ...own, isExclusive: false, coordinate: held(own.coordinate), scan: held(own.scan) }),
       { lostAfter: "1 second" }
     )
-    onTestFinished(() => store.unsafeOpen())
-    store.unsafeClose()
+    onTestFinished(() => store.openUnsafe())
+    store.closeUnsafe()
     const clients = Array.from({ length: 65 }, () => new AbortController())
     const reads = clients.map(({ signal }) => send("/api/list?type=Account", undefined, { signal }))
     expect((await Promise.race(reads)).body.message).toMatch(/too many requests/)
@@ -305,7 +305,7 @@ describe("the API for operators", () => {
     expect((await send("/metrics")).body).toMatch(/durable_ready\S+ 0/)
     for (const client of clients) client.abort()
     await soon(async () => (await send("/api/health")).body.problems?.[0]).toMatch(/store/)
-    store.unsafeOpen()
+    store.openUnsafe()
     await soon(async () => (await send("/readyz")).status).toBe(200)
   })
 })

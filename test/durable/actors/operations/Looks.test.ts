@@ -97,7 +97,7 @@ describe("an operator", () => {
       { order: "relaxed" }
     )
     const a = yield* host("a", [Timer])
-    yield* Effect.zipRight(a.run(call(Timer, "x", "set")), Effect.sleep(5_000))
+    yield* Effect.andThen(a.run(call(Timer, "x", "set")), Effect.sleep(5_000))
     const { cursor } = yield* operatorAt(a).due({})
     expect((yield* operatorAt(a).due({ cursor })).items).toHaveLength(2)
   }, { crashes: true })

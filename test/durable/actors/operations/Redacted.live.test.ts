@@ -1,6 +1,6 @@
 /** The role `read` gets no `Redacted` value from any route. */
-import { Activity, Workflow } from "@effect/workflow"
 import { Chunk, Effect, Layer, Redacted, Schema } from "effect"
+import { Activity, Workflow } from "effect/workflow"
 import { Actor, DurableActor, Task } from "synod/durable"
 import { IsMasked, storedJson } from "synod/durable/actors/internal/operations/values"
 import { typeOf } from "synod/durable/actors/internal/schemas/ActorType"
@@ -36,10 +36,10 @@ const User = DurableActor.make("User", {
   Crash: (_, message) => Effect.die(message)
 }), { Work: () => Effect.never })
 
-const Pay = Workflow.make({ name: "Pay", payload: { key }, error: Declined, idempotencyKey: () => "1" })
+const Pay = Workflow.make("Pay", { payload: { key }, error: Declined, idempotencyKey: () => "1" })
 
 const PayLive = Pay.toLayer(() =>
-  Effect.zipRight(
+  Effect.andThen(
     Activity.make({ name: "fetch", success: key, execute: Effect.succeed(secret.key) }),
     Activity.make({ name: "pay", error: Declined, execute: Effect.fail(new Declined({ card: secret.key })) })
   )

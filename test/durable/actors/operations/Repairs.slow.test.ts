@@ -1,4 +1,4 @@
-import { Effect, Either, Option, Schema, Stream } from "effect"
+import { Effect, Option, Result, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import * as records from "synod/durable/actors/internal/rows/records"
 import { ordered, purgedKey } from "synod/durable/actors/internal/rows/rowKeys"
@@ -45,15 +45,15 @@ describe("setState", () => {
   story("changes only what the operator has changed, and names what does not fit", function*({ host }) {
     const State = Schema.Struct({
       cents: Schema.Int,
-      big: Schema.BigIntFromSelf,
+      big: Schema.BigInt,
       at: Schema.Date,
       note: Schema.optional(Schema.NullOr(Schema.String)),
       limit: Schema.Option(Schema.Number),
-      result: Schema.Either({ left: Schema.String, right: Schema.Boolean }),
-      seats: Schema.ReadonlyMap({ key: Schema.Int, value: Schema.ReadonlySet(Schema.String) }),
-      bytes: Schema.Uint8ArrayFromSelf,
-      tags: Schema.Record({ key: Schema.String, value: Schema.Tuple(Schema.String, Schema.Int) }),
-      status: Schema.Union(Schema.TaggedStruct("Open", {}), Schema.TaggedStruct("Paid", { by: Schema.String }))
+      result: Schema.Result(Schema.Boolean, Schema.String),
+      seats: Schema.ReadonlyMap(Schema.Int, Schema.ReadonlySet(Schema.String)),
+      bytes: Schema.Uint8Array,
+      tags: Schema.Record(Schema.String, Schema.Tuple([Schema.String, Schema.Int])),
+      status: Schema.Union([Schema.TaggedStruct("Open", {}), Schema.TaggedStruct("Paid", { by: Schema.String })])
     })
     const value = {
       cents: 5,
@@ -61,7 +61,7 @@ describe("setState", () => {
       at: new Date("2030-02-28T10:00:00Z"),
       note: null,
       limit: Option.some(Infinity),
-      result: Either.left("no"),
+      result: Result.fail("no"),
       seats: new Map([[1, new Set(["a"])]]),
       bytes: Uint8Array.of(1, 255),
       tags: { a: ["b", 1] },
@@ -99,11 +99,11 @@ describe("setState", () => {
   })
 
   story("refuses a state that JSON would change", function*({ host }) {
-    const { Shop, swap } = box(Schema.Union(Schema.String, Schema.BigIntFromSelf), "")
+    const { Shop, swap } = box(Schema.Union([Schema.String, Schema.BigInt]), "")
     const a = yield* host("a", [Shop])
     const outcomes = yield* Effect.forEach(
       [1n, "1"],
-      (value) => Effect.zipRight(a.run(swap("x", value)), outcomeOf(edit(operatorAt(a), (json) => json)))
+      (value) => Effect.andThen(a.run(swap("x", value)), outcomeOf(edit(operatorAt(a), (json) => json)))
     )
     expect(outcomes.toSorted()).toEqual(["Invalid", undefined])
   })
@@ -149,7 +149,7 @@ describe("a purge", () => {
   story("leaves no row of its actor, and all of the others", function*({ host, keys }) {
     const a = yield* host("a", [Shop])
     const rows = Effect.forEach(["actors", "events", "reminders", "jobs", "dead_letters"], keys)
-    const fill = (id) => a.run(Effect.zipRight(call(Shop, id, "fill"), post(Shop, id, "fail")))
+    const fill = (id) => a.run(Effect.andThen(call(Shop, id, "fill"), post(Shop, id, "fail")))
     yield* fill("x2")
     const before = yield* rows
     yield* fill("x")
@@ -217,7 +217,7 @@ describe("a purge", () => {
     const a = yield* host("a", [Shop])
     yield* a.run(call(Shop, "x", "note one"))
     const events = Stream.flatMap(Stream.fromEffect(DurableActor.ref(Shop, "x")), (ref) => DurableActor.events(ref))
-    yield* Effect.fork(a.run(Stream.runForEach(events, ({ event }) => Effect.sync(() => seen.push(event)))))
+    yield* Effect.forkChild(a.run(Stream.runForEach(events, ({ event }) => Effect.sync(() => seen.push(event)))))
     yield* Effect.delay(operatorAt(a).purge(x), 1_000)
     yield* a.run(call(Shop, "x", "say"))
     yield* Effect.sleep(1_000)
@@ -226,7 +226,7 @@ describe("a purge", () => {
 
   story("says whether there was such an actor", function*({ host }) {
     const a = yield* host("a", [Shop])
-    yield* a.run(Effect.zipRight(call(Shop, "x", "note one"), post(Shop, "y", "fail")))
+    yield* a.run(Effect.andThen(call(Shop, "x", "note one"), post(Shop, "y", "fail")))
     expect(yield* Effect.forEach(["x", "y", "z"], (id) => operatorAt(a).purge({ ...x, id }))).toEqual([
       true,
       true,
@@ -238,7 +238,7 @@ describe("a purge", () => {
     const a = yield* host("a", [Shop])
     for (const _ of range(4)) yield* a.run(call(Shop, "x", "fill"))
     yield* a.run(post(Shop, "x", "fail"))
-    yield* Effect.fork(Effect.exit(a.run(purge)))
+    yield* Effect.forkChild(Effect.exit(a.run(purge)))
     while ((yield* keys("events")).length === 1_000) yield* Effect.sleep(1)
     expect(yield* outcomeOf(operatorAt(a).resume(x))).toBe("Conflict")
     yield* a.kill

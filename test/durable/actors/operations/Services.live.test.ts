@@ -49,7 +49,7 @@ describe("a node without durable actors", () => {
         Storage.Storage,
         Effect.map(Storage.Storage, (disk) => ({
           ...disk,
-          open: (options) => Effect.zipRight(Effect.promise(() => gate), disk.open(options))
+          open: (options) => Effect.andThen(Effect.promise(() => gate), disk.open(options))
         }))
       ),
       Storage.layerMemory
@@ -178,7 +178,7 @@ describe("a node with durable actors and other services", () => {
 
   it("names what a backup of only actors does not hold, and those services begin empty after a restore", async () => {
     const [a, root] = [await startReady(app), folder()]
-    await a.run(Effect.zipRight(deposit, KeyValue.put("colour", "blue")))
+    await a.run(Effect.andThen(deposit, KeyValue.put("colour", "blue")))
     const [file, data] = [join(root, "file"), join(root, "data")]
     const warning = /no data of these services: key-value, locks, total\. .*begin empty.*fencing tokens/
     const warnings = () => a.log.filter((line) => warning.test(line))

@@ -16,7 +16,7 @@ it("the size of a table costs a bounded read, becomes exact, and follows the row
     return { rows, hasMore: left > limit }
   }
   const sizes = sizesOf({ partitions: 4, scan: (ranges) => Effect.sync(() => ranges.map(pageOf)) })
-  const after = (times) => Effect.runPromise(Effect.repeatN(sizes, times - 1))
+  const after = (times) => Effect.runPromise(Effect.repeat(sizes, { times: times - 1 }))
   expect(await after(1)).toMatchObject({ keys: 4 * 50_000, actors: 0 })
   expect(read).toBeLessThan(8_500)
   expect((await after(3)).keys).toBe(280_000)

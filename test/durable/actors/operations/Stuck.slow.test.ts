@@ -78,7 +78,7 @@ describe("a stuck actor", () => {
       deaf: (self) => Effect.uninterruptible(Effect.map(Effect.sleep(9_000), () => self.publish("")))
     })
     const a = yield* host("a", [Shop])
-    yield* Effect.fork(a.run(outcomeOf(call(Shop, "x", "deaf"))))
+    yield* Effect.forkChild(a.run(outcomeOf(call(Shop, "x", "deaf"))))
     yield* Effect.delay(operatorAt(a).interrupt(x), 100)
     expect((yield* Effect.delay(operatorAt(a).describe(x), 10_000)).events.items).toEqual([])
   })
@@ -86,7 +86,7 @@ describe("a stuck actor", () => {
   story("is freed although its handler ignores the interruption", function*({ host }) {
     const Shop = shop({ deaf: () => Effect.uninterruptible(Effect.as(Effect.sleep(12_000), "late")) })
     const a = yield* host("a", [Shop])
-    const asker = yield* Effect.fork(a.run(outcomeOf(call(Shop, "x", "deaf"))))
+    const asker = yield* Effect.forkChild(a.run(outcomeOf(call(Shop, "x", "deaf"))))
     yield* Effect.delay(a.run(Effect.flatMap(DurableActor.ref(Shop, "x"), DurableActors.interrupt)), 500)
     expect(yield* Fiber.join(asker)).toBe("StepFailed")
     expect(yield* Effect.delay(a.run(notes(Shop, "x")), 10_000)).toEqual([])
@@ -96,7 +96,7 @@ describe("a stuck actor", () => {
     const Shop = shop({ open: () => Effect.addFinalizer(() => Effect.sleep(60_000)) })
     const a = yield* host("a", [Shop], { sleepAfter: 500 })
     yield* a.run(call(Shop, "x", "open"))
-    const asker = yield* Effect.fork(Effect.delay(a.run(call(Shop, "x", "note awake")), 2_000))
+    const asker = yield* Effect.forkChild(Effect.delay(a.run(call(Shop, "x", "note awake")), 2_000))
     expect((yield* Effect.delay(operatorAt(a).describe(x), 3_000)).activity.step.description).toMatch(
       /behind its last stop/
     )
@@ -185,7 +185,7 @@ describe("a pause", () => {
     const Shop = shop()
     const a = yield* host("a", [Shop])
     yield* a.run(call(Shop, "x", "send hang"))
-    const asker = yield* Effect.fork(Effect.delay(a.run(outcomeOf(call(Shop, "x", "note behind"))), 100))
+    const asker = yield* Effect.forkChild(Effect.delay(a.run(outcomeOf(call(Shop, "x", "note behind"))), 100))
     yield* Effect.delay(operatorAt(a).pause(x), 500)
     expect(yield* Fiber.join(asker)).toBe("Paused")
   })

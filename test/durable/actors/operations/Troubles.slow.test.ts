@@ -1,4 +1,4 @@
-import { Effect, Schedule, Schema } from "effect"
+import { Effect, Latch, Schedule, Schema } from "effect"
 import { DurableActors, Supervision } from "synod"
 import { overviewLines } from "synod/cli/internal/actors/views"
 import { Overview } from "synod/cluster/contract/actors/data"
@@ -75,7 +75,7 @@ describe("an actor stays listed, with the age of its first attempt,", () => {
     const supervision = Supervision.restart({ intensity: Infinity, period: "1 minute", backoff })
     const Shop = shop({ pay: () => isDown ? down() : "paid" }, { supervision })
     const a = yield* host("troubled", [Shop])
-    yield* Effect.zipRight(a.run(call(Shop, "y", "send pay")), Effect.sleep(3_000))
+    yield* Effect.andThen(a.run(call(Shop, "y", "send pay")), Effect.sleep(3_000))
     yield* staysListed(a, 3, 15, /Tell has crashed \d+ times: a service is down/)
     const gauges = Effect.forEach(
       ["stuck_actors", "oldest_stuck_seconds", "waiting_sends", "oldest_waiting_send_seconds"],
@@ -91,8 +91,8 @@ describe("an actor stays listed, with the age of its first attempt,", () => {
     const Shop = shop()
     const a = yield* host("a", [Shop], { sleepAfter: 2_000 })
     const crash = a.run(outcomeOf(call(Shop, "x", "down")))
-    yield* Effect.replicateEffect(Effect.zipRight(crash, Effect.sleep(1_000)), 3)
-    yield* staysListed(a, 3, 5, /Ask has crashed/, Effect.zipRight(crash, a.run(notes(Shop, "x"))))
+    yield* Effect.replicateEffect(Effect.andThen(crash, Effect.sleep(1_000)), 3)
+    yield* staysListed(a, 3, 5, /Ask has crashed/, Effect.andThen(crash, a.run(notes(Shop, "x"))))
     yield* crash
     yield* staysListed(a, 8, 20, /Ask has crashed 14 times/)
     expect((yield* operatorAt(a).describe(x)).activity.status).toBe("asleep")
@@ -104,7 +104,7 @@ describe("an actor stays listed, with the age of its first attempt,", () => {
     let isDown = true
     const Shop = shop({ wake: () => isDown ? down() : undefined }, { onWake: () => message("wake") })
     const a = yield* host("a", [Shop])
-    yield* Effect.zipRight(a.run(call(Shop, "x", "pass")), Effect.sleep(3_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "pass")), Effect.sleep(3_000))
     yield* staysListed(a, 3, 12, /onWake has failed/)
     isDown = false
     expect(yield* Effect.delay(problemsAt(a), 6_000)).toEqual([])
@@ -113,7 +113,7 @@ describe("an actor stays listed, with the age of its first attempt,", () => {
   story("but not for long once it sleeps, and its onWake is no longer tried", function*({ host }) {
     const Shop = shop({ wake: down }, { onWake: () => message("wake") })
     const a = yield* host("a", [Shop], { sleepAfter: 2_000 })
-    yield* Effect.zipRight(a.run(call(Shop, "x", "pass")), Effect.sleep(3_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "pass")), Effect.sleep(3_000))
     yield* staysListed(a, 3, 12, /onWake has failed/)
     expect(yield* Effect.delay(problemsAt(a), 70_000)).toEqual([])
   }, { crashes: true })
@@ -136,7 +136,7 @@ describe("an actor stays listed, with the age of its first attempt,", () => {
     yield* operatorAt(a).pause({ ...x, id: "paused" })
     yield* a.run(call(Shop, "y", "send flood"))
     yield* Effect.delay(a.run(call(Shop, "y", "send flood")), 100)
-    yield* Effect.zipRight(a.run(call(Shop, "x", "remind flood")), Effect.sleep(6_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "remind flood")), Effect.sleep(6_000))
     yield* staysListed(a, 5, 12, /the reminder or result Tell was declined .*outboxCapacity.*discard the key/)
     yield* operatorAt(a).resume({ ...x, id: "paused" })
     expect(yield* Effect.delay(problemsAt(a), 8_000)).toEqual([])
@@ -147,7 +147,7 @@ describe("a reason", () => {
   story("of a strict receiver stays through its backoffs, while other senders succeed", function*({ host }) {
     const Shop = shop({}, { order: "strict" })
     const a = yield* host("a", [Shop])
-    yield* Effect.zipRight(a.run(call(Shop, "y", "send down")), Effect.sleep(4_000))
+    yield* Effect.andThen(a.run(call(Shop, "y", "send down")), Effect.sleep(4_000))
     yield* staysListed(a, 3, 30, /^[^;]*a service is down$/)
     yield* staysListed(a, 33, 5, /^[^;]*a service is down$/, a.run(call(Shop, "z", "send pass")))
     yield* operatorAt(a).discard((yield* operatorAt(a).report()).waitingSends[0])
@@ -157,7 +157,7 @@ describe("a reason", () => {
   story("of a reminder appears once", function*({ host }) {
     const Shop = shop()
     const a = yield* host("a", [Shop])
-    yield* Effect.zipRight(a.run(call(Shop, "x", "remind down")), Effect.sleep(3_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "remind down")), Effect.sleep(3_000))
     yield* staysListed(a, 2, 15, /^the reminder Tell has crashed \d+ times, and is tried again: a service is down$/)
   }, { crashes: true })
 
@@ -167,7 +167,7 @@ describe("a reason", () => {
     expect(["No", `{"_tag":"No"}`]).toContain(textOf(new No()))
     const Shop = shop({ no: () => Effect.fail("No"), ask: (self) => self.send(Shop, "x", request("no")) }, relaxed)
     const a = yield* host("a", [Shop])
-    for (const words of ["ask", "send pass"]) yield* Effect.zipRight(a.run(call(Shop, "y", words)), Effect.sleep(500))
+    for (const words of ["ask", "send pass"]) yield* Effect.andThen(a.run(call(Shop, "y", words)), Effect.sleep(500))
     const [{ cause, key }] = yield* a.run(deadLetters)
     expect(cause).toMatch(/^the handler of Ask has failed with No\. .* Catch it in the handler/)
     expect((yield* Effect.flip(a.run(DurableActors.resend(key)))).message).toContain(`retry ${key} --force`)
@@ -190,7 +190,7 @@ describe("the next owner", () => {
       yield* a.run(
         Effect.all(["x", "x", "y", "y"].map((id, i) => call(Shop, id, ["remind pay", "run pay", "to", "to"][i])))
       )
-      yield* Effect.zipRight(Effect.sleep(60_000), a[end])
+      yield* Effect.andThen(Effect.sleep(60_000), a[end])
       const b = yield* host("b", [Shop])
       // a killed host keeps its partitions until it counts as lost, and is itself the problem meanwhile
       expect(yield* problemsAt(b)).not.toEqual([])
@@ -242,9 +242,9 @@ describe("the next owner", () => {
     written = 0
     const Shop = shop()
     const a = yield* host("a", [Shop])
-    yield* Effect.zipRight(a.run(call(Shop, "x", "send pass")), Effect.sleep(12_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "send pass")), Effect.sleep(12_000))
     expect(written).toBe(0)
-    yield* Effect.zipRight(a.run(call(Shop, "x", "remind down")), Effect.sleep(30_000))
+    yield* Effect.andThen(a.run(call(Shop, "x", "remind down")), Effect.sleep(30_000))
     const before = written
     yield* Effect.sleep(90_000)
     expect([before > 0, written - before]).toEqual([true, 0])
@@ -282,7 +282,7 @@ describe("an actor that has crashed is not listed", () => {
 story("a report says that its lists are cut, and its figures count all", function*({ host }) {
   const Shop = shop({ spread: (self) => range(60).forEach((i) => self.send(Shop, `${i}`, message("hang"))) })
   const a = yield* host("a", [Shop])
-  yield* Effect.zipRight(a.run(call(Shop, "x", "spread")), Effect.sleep(12_000))
+  yield* Effect.andThen(a.run(call(Shop, "x", "spread")), Effect.sleep(12_000))
   const overview = yield* operatorAt(a).overview()
   const { incomplete, stuck, waitingSends } = overview.hosts[0].report
   expect([incomplete, stuck.length, waitingSends.length]).toEqual([["stuck", "waitingSends"], 50, 50])
@@ -305,7 +305,7 @@ story("the table of failures is bounded, and says when it has had no room", func
 })
 
 story("finalizers that hang are listed, and beyond a limit their type no longer wakes", function*({ host }) {
-  const gate = yield* Effect.makeLatch()
+  const gate = yield* Latch.make()
   const [Shop, Other] = [shop({ open: () => Effect.addFinalizer(() => gate.await) }), puppet("Other")]
   const a = yield* host("a", [Shop, Other], { sleepAfter: 500, warnAfter: 5_000 })
   yield* Effect.ensuring(

@@ -40,10 +40,7 @@ export const tokens = JSON.stringify(
 /** It stops with the test. `wrap` changes its store. `run` keeps the resources of an effect until then. */
 export const host = async (wrap = (store) => store, options = {}, types = [Account]) => {
   const log = []
-  const logger = Logger.replace(
-    Logger.defaultLogger,
-    Logger.make(({ message }) => void log.push([message].flat().join(" ")))
-  )
+  const logger = Logger.layer([Logger.make(({ message }) => void log.push([message].flat().join(" ")))])
   const store = Layer.provide(
     Layer.effect(ActorStore.ActorStore, Effect.map(ActorStore.ActorStore, wrap)),
     ActorStore.layerMemoryWith({ partitions: 4 })

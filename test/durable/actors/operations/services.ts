@@ -29,10 +29,7 @@ export const soon = <A>(look: () => Promise<A>) => expect.poll(look, { timeout: 
 export const start = async (app, options: ClusterNode.Options = {}) => {
   const { http } = await addresses("http")
   const log: Array<string> = []
-  const logger = Logger.replace(
-    Logger.defaultLogger,
-    Logger.make(({ message }) => void log.push([message].flat().join(" ")))
-  )
+  const logger = Logger.layer([Logger.make(({ message }) => void log.push([message].flat().join(" ")))])
   const node = ClusterNode.layer({ data: options.data ?? folder(), http, tokens, ...options })
   const runtime = ManagedRuntime.make(app.pipe(Layer.provideMerge(node), Layer.provideMerge(logger)))
   onTestFinished(() => runtime.dispose())

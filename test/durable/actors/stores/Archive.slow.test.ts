@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Fiber, Stream } from "effect"
+import { Effect, Fiber, Latch, Stream } from "effect"
 import * as NodeId from "synod/core/NodeId"
 import * as Prng from "synod/core/Prng"
 import { makeMemory, type MemorySettings } from "synod/durable/actors/internal/stores/memory"
@@ -94,7 +94,7 @@ describe("an archive of durable actors", () => {
         (one) => one.coordinate([put("members", "a", `${beat++}`)], [])
       )
       yield* heartbeat
-      yield* Effect.fork(Effect.forever(Effect.delay(heartbeat, "1 second")))
+      yield* Effect.forkChild(Effect.forever(Effect.delay(heartbeat, "1 second")))
       expect(yield* going(Effect.all([reason(exported(source)), reason(imported(target, bytes))]), 250))
         .toEqual(["InUse", "InUse"])
       expect(yield* ownersOf(source)).toEqual(before)
@@ -129,10 +129,10 @@ describe("an archive of durable actors", () => {
   it.effect("of two imports at once, the later one wins", () =>
     Effect.gen(function*() {
       const [first, second, target] = [yield* filled(1), yield* filled(2), yield* memory()]
-      const [reached, resumed] = [yield* Effect.makeLatch(), yield* Effect.makeLatch()]
+      const [reached, resumed] = [yield* Latch.make(), yield* Latch.make()]
       const commit: Store["commit"] = (batches) =>
-        Effect.tap(target.commit(batches), () => Effect.zipRight(reached.open, resumed.await))
-      const slow = yield* Effect.fork(reason(imported({ ...target, commit }, yield* exported(first))))
+        Effect.tap(target.commit(batches), () => Effect.andThen(reached.open, resumed.await))
+      const slow = yield* Effect.forkChild(reason(imported({ ...target, commit }, yield* exported(first))))
       yield* reached.await
       yield* imported(target, yield* exported(second))
       yield* resumed.open

@@ -30,7 +30,7 @@ describe.skipIf(binaries() === undefined)("backups and PostgreSQL", { concurrent
   beforeAll(async () => void (server = await start()))
   afterAll(() => server?.stop())
 
-  it.scopedLive("a backup under load goes from LMDB to PostgreSQL, and from there to memory", () =>
+  it.live("a backup under load goes from LMDB to PostgreSQL, and from there to memory", () =>
     quiet(Effect.gen(function*() {
       const directory = fs.mkdtempSync(join(tmpdir(), "synod-backup-"))
       yield* Effect.addFinalizer(() => Effect.sync(() => fs.rmSync(directory, { recursive: true })))
@@ -42,12 +42,12 @@ describe.skipIf(binaries() === undefined)("backups and PostgreSQL", { concurrent
       const memory = ActorStore.layerMemoryWith({ partitions: 4 })
       for (const [source, target] of [[disk, postgres(client, "target")], [postgres(client, "source"), memory]]) {
         const bytes = yield* Effect.provide(hosting(backupUnderLoad), source)
-        const audit = Effect.zipRight(restore(bytes), hosting(Effect.zipRight(expectAllMoney, last)))
+        const audit = Effect.andThen(restore(bytes), hosting(Effect.andThen(expectAllMoney, last)))
         expect(yield* Effect.provide(audit, target)).toBe(1)
       }
     })))
 
-  it.scopedLive.each(kinds)(
+  it.live.each(kinds)(
     "a backup leaves no transaction, and fails if it loses its connection (%s)",
     (kind) =>
       quiet(Effect.gen(function*() {
@@ -69,7 +69,7 @@ describe.skipIf(binaries() === undefined)("backups and PostgreSQL", { concurrent
       }))
   )
 
-  it.scopedLive("a database that goes back under a host serves nothing until an operator accepts the loss", () =>
+  it.live("a database that goes back under a host serves nothing until an operator accepts the loss", () =>
     quiet(Effect.gen(function*() {
       const admin = yield* clientOf("own", server.port)
       const forTables = (statement: (table: string) => string) =>

@@ -21,11 +21,11 @@ const story = (name: string, body, seed = 1) =>
 
 const inMemory = (program) => Effect.provide(program, ActorStore.layerMemoryWith({ partitions: 4 }))
 const hosting = (program, type = Account) => Effect.provide(program, DurableActors.layer([type]))
-const restored = (bytes, program, type = Account) => inMemory(Effect.zipRight(restore(bytes), hosting(program, type)))
+const restored = (bytes, program, type = Account) => inMemory(Effect.andThen(restore(bytes), hosting(program, type)))
 
 const balance = (id) => ask(Account, id, new Balance())
 const deposit = (id) => tell(Account, id, new Deposit({ amount: 1 }))
-const audit = (bytes) => restored(bytes, Effect.zipRight(expectAllMoney, balance("last")))
+const audit = (bytes) => restored(bytes, Effect.andThen(expectAllMoney, balance("last")))
 const refusal = (effect) => Effect.map(Effect.flip(effect), ({ message }) => message)
 const withStore = (f) => Effect.flatMap(ActorStore.ActorStore, f)
 
@@ -73,7 +73,7 @@ describe("a backup", () => {
           taken.push({ least, bytes: yield* y.run(backup({}, 40)) })
         })
         const always = (effect, millis) => Effect.forever(Effect.delay(Effect.ignore(effect), millis))
-        const clients = yield* Effect.fork(Effect.all([
+        const clients = yield* Effect.forkChild(Effect.all([
           always(x.run(traffic(600)), 100),
           always(Effect.map(x.run(deposit("last")), () => answered++), 300),
           always(take, 1_500)
@@ -92,7 +92,7 @@ describe("a backup", () => {
     const x = yield* cluster.start("x", host("x", [Account]))
     yield* x.run(deposit("ann"))
     for (let i = 0; i < 5; i++) yield* x.run(Effect.timeoutOption(backup({}, 1_000), 500))
-    for (let i = 0; i < 4; i++) yield* Effect.fork(Effect.exit(x.run(backup({}, 50_000))))
+    for (let i = 0; i < 4; i++) yield* Effect.forkChild(Effect.exit(x.run(backup({}, 50_000))))
     yield* Effect.sleep(1_000)
     yield* x.kill
     expect(yield* refusal(store.run(backup()))).toContain("4 backups run")
@@ -117,7 +117,7 @@ describe("a backup", () => {
     const late = withStore((one) =>
       Effect.flatMap(one.snapshot("latest"), ({ scan }) => Effect.delay(scan([whole("actors", 0)]), 10_000))
     )
-    const fiber = yield* Effect.fork(refusal(x.run(Effect.scoped(late))))
+    const fiber = yield* Effect.forkChild(refusal(x.run(Effect.scoped(late))))
     yield* Effect.delay(store.restart(), 1_000)
     expect(yield* Fiber.join(fiber)).toContain("take the backup again")
   })
@@ -125,7 +125,7 @@ describe("a backup", () => {
 
 describe("a move", () => {
   story("keeps the format of the store, and its conversions", function*() {
-    const status = Effect.zipRight(DurableActors.ready, DurableActors.migrationStatus(Account))
+    const status = Effect.andThen(DurableActors.ready, DurableActors.migrationStatus(Account))
     const [, , before, bytes] = yield* inMemory(hosting(
       Effect.all([openAccounts, Stream.runDrain(DurableActors.migrate(Account)), status, backup({ seal: true })])
     ))
@@ -156,7 +156,7 @@ describe("a move", () => {
     yield* a.run(openAccounts)
     let answered = 0
     const deposits = Effect.forever(Effect.delay(Effect.map(deposit("last"), () => answered++), 10))
-    const load = yield* Effect.fork(Effect.flip(b.run(Effect.raceFirst(deposits, traffic(20)))))
+    const load = yield* Effect.forkChild(Effect.flip(b.run(Effect.raceFirst(deposits, traffic(20)))))
     const bytes = yield* Effect.delay(a.run(backup({ seal: true })), 200)
     yield* Fiber.join(load)
     const last = yield* audit(bytes)
@@ -190,7 +190,7 @@ describe.each(seedsTo(1))("law: under faults (seed %i)", (seed) => {
     yield* Effect.delay(anywhere(openAccounts), 5_000)
     for (const node of all) yield* node.run(backup()) // each replica has the accounts
     const count = { answered: 0 }
-    const clients = yield* Effect.fork(Effect.all([
+    const clients = yield* Effect.forkChild(Effect.all([
       always(anywhere(traffic(600)), 100),
       always(Effect.map(anywhere(deposit("last")), () => count.answered++), 200),
       always(Effect.suspend(() => operate(anywhere, count)), 1_000)
@@ -216,7 +216,7 @@ describe.each(seedsTo(1))("law: under faults (seed %i)", (seed) => {
     yield* soon(move(anywhere, count))
     for (const { bytes, least } of taken) expect(yield* audit(bytes)).toBeGreaterThanOrEqual(least)
     yield* soon(Effect.asVoid(anywhere(ActorArchive.unseal)))
-    expect(yield* soon(anywhere(Effect.zipRight(expectAllMoney, balance("last")))))
+    expect(yield* soon(anywhere(Effect.andThen(expectAllMoney, balance("last")))))
       .toBe(yield* audit(taken.at(-1).bytes))
   }, seed)
 
@@ -263,7 +263,7 @@ describe("a restored store", () => {
   story("stops a host of the old one, and fences its commits also in the right epoch", function*(cluster) {
     const store = yield* cluster.start("store", database())
     const old = yield* cluster.start("old", host("old", [Account]))
-    const bytes = yield* old.run(Effect.zipRight(deposit("ann"), backup()))
+    const bytes = yield* old.run(Effect.andThen(deposit("ann"), backup()))
     yield* old.run(deposit("ann"))
     yield* old.pause
     yield* store.restart()
@@ -282,7 +282,7 @@ describe("a restored store", () => {
   })
 
   story("takes no call from the nodes of another copy, with the same names and epochs", function*(cluster) {
-    const bytes = yield* inMemory(hosting(Effect.zipRight(deposit("ann"), backup())))
+    const bytes = yield* inMemory(hosting(Effect.andThen(deposit("ann"), backup())))
     for (const node of ["old", "new"]) yield* (yield* cluster.start(node, database({ node }))).run(restore(bytes))
     let replicas = ["old"]
     const on = (layer, node) => Layer.suspend(() => Layer.provide(layer, ActorStore.layerRemote({ node, replicas })))
@@ -297,12 +297,12 @@ describe("a restored store", () => {
   })
 
   story("continues the cursors that it has, and refuses those of lost events", function*() {
-    const first = yield* inMemory(hosting(Effect.zipRight(say("kept"), backup()), Room))
+    const first = yield* inMemory(hosting(Effect.andThen(say("kept"), backup()), Room))
     const lost = yield* restored(first, say("lost"), Room)
     const [second, next] = yield* restored(
       first,
       Effect.gen(function*() {
-        const waiting = yield* Effect.fork(heard(undefined, 1))
+        const waiting = yield* Effect.forkChild(heard(undefined, 1))
         const next = yield* Effect.delay(say("new"), 6_000)
         yield* say("newer")
         expect(yield* Fiber.join(waiting)).toEqual([[next, "new"]])
@@ -329,7 +329,7 @@ describe("a restored store", () => {
   })
 
   story("holds its reminders until it is resumed", function*() {
-    const bytes = yield* inMemory(hosting(Effect.zipRight(tell(Room, "hall", new Later()), backup()), Room))
+    const bytes = yield* inMemory(hosting(Effect.andThen(tell(Room, "hall", new Later()), backup()), Room))
     const count = Effect.delay(ask(Room, "hall", new Balance()), 10_000)
     const program = Effect.all([count, DurableActors.resume("store"), count])
     expect(yield* restored(bytes, program, Room)).toEqual([0, true, 1])

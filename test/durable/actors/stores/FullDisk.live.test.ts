@@ -14,7 +14,7 @@ import { backup, restore } from "./transfers.js"
 const hosting = DurableActors.layer([Counter], { timeout: "1 minute" })
 const isFull = Effect.map(ActorStore.ActorStore, (store) => /disk is full/.test(replicaProblemOf(store)?.detail ?? ""))
 
-it.scopedLive.skipIf(process.getuid?.() !== 0)(
+it.live.skipIf(process.getuid?.() !== 0)(
   "a full disk gives a backup, and continues",
   (context) =>
     quiet(Effect.gen(function*() {
@@ -41,7 +41,7 @@ it.scopedLive.skipIf(process.getuid?.() !== 0)(
         }),
         Layer.provideMerge(hosting, store)
       )
-      const restored = Effect.zipRight(restore(bytes), Effect.provide(add(), hosting))
+      const restored = Effect.andThen(restore(bytes), Effect.provide(add(), hosting))
       expect(yield* Effect.provide(restored, ActorStore.layerMemoryWith({ partitions: 2 }))).toBe(22)
     }))
 )

@@ -13,7 +13,7 @@ const hosting = DurableActors.layer([Counter])
 
 /** Returns the count that a backup has. */
 const countIn = (bytes: Uint8Array) =>
-  Effect.zipRight(restore(bytes), Effect.provide(add(), hosting)).pipe(
+  Effect.andThen(restore(bytes), Effect.provide(add(), hosting)).pipe(
     Effect.provide(ActorStore.layerMemoryWith({ partitions: 2 })),
     Effect.map((count) => count - 1)
   )
@@ -36,7 +36,7 @@ it.each(
       expect(yield* countIn(yield* node.run(backup({ stale: true })))).toBe(21)
 
       // the disk gets room during a slow backup
-      const slow = yield* Effect.fork(node.run(backup({ stale: true }, 4_000)))
+      const slow = yield* Effect.forkChild(node.run(backup({ stale: true }, 4_000)))
       yield* Effect.sleep(1_000)
       yield* node.setDiskFaults({})
       expect(yield* countIn(yield* Fiber.join(slow))).toBe(21)

@@ -37,7 +37,7 @@ const deposit = (id: string, amount: number, key?: string) =>
 const balances = Effect.all([deposit("ann", 0), deposit("bob", 0)])
 
 describe.skipIf(binaries() === undefined)("an export and an import", () => {
-  it.scopedLive("keep states, keys, reminders and waiting sends", () =>
+  it.live("keep states, keys, reminders and waiting sends", () =>
     quiet(Effect.gen(function*() {
       const server = yield* Effect.acquireRelease(Effect.promise(() => start()), (one) => Effect.sync(one.stop))
       const folder = fs.mkdtempSync(join(tmpdir(), "synod-move-"))
@@ -74,7 +74,7 @@ describe.skipIf(binaries() === undefined)("an export and an import", () => {
       ).pipe(Effect.provide(Layer.provide(bank(true), postgres)))
       expect(refusal).toMatchObject({ _tag: "Refused", detail: expect.stringContaining("import") })
       yield* Effect.provide(ActorArchive.importFile(file), postgres)
-      yield* Effect.provide(ActorArchive.importStream(Stream.provideLayer(ActorArchive.exportStream, postgres)), last)
+      yield* Effect.provide(ActorArchive.importStream(Stream.provide(ActorArchive.exportStream, postgres)), last)
 
       for (const store of [postgres, last]) {
         yield* Effect.gen(function*() {

@@ -55,7 +55,7 @@ const stalling = (target: number) =>
       })
     })
     yield* Effect.acquireRelease(
-      Effect.async<void>((resume) => void proxy.listen(0, "127.0.0.1", () => resume(Effect.void))),
+      Effect.callback<void>((resume) => void proxy.listen(0, "127.0.0.1", () => resume(Effect.void))),
       () => Effect.sync(() => void proxy.close())
     )
     return Object.assign(state, { port: (proxy.address() as Net.AddressInfo).port })
@@ -80,7 +80,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       })
   })
 
-  it.scopedLive("records the number of partitions, and shares a schema with a log", () =>
+  it.live("records the number of partitions, and shares a schema with a log", () =>
     Effect.gen(function*() {
       const sql = yield* connect
       yield* quiet(Effect.provideService(PostgresLog.migrate({ schema: "both" }), PgClient, sql))
@@ -92,7 +92,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(() => PostgresActorStore.layer({ node: "a", shema: "other" })).toThrow(/no option "shema"/)
     }))
 
-  it.scopedLive("refuses newer tables, tables of others and missing rights, with the way forward", () =>
+  it.live("refuses newer tables, tables of others and missing rights, with the way forward", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       yield* runScript(admin, "CREATE SCHEMA shop; CREATE TABLE shop.events (id int); CREATE ROLE clerk LOGIN")
@@ -114,7 +114,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(yield* refusal(open(clerk, "rights"))).toContain("have version 99")
     }))
 
-  it.scopedLive("claims and copies of JSON wait for a foreign write, and the commits of other hosts do not", () =>
+  it.live("claims and copies of JSON wait for a foreign write, and the commits of other hosts do not", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       const [a, b] = [yield* open(admin, "fences"), yield* open(admin, "fences")]
@@ -129,7 +129,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
         yield* waiting(1)
         const opposite = carrying(batch(1, 1, 1), part(0, 1, put("keys", "k", "x")))
         expect(yield* Fiber.join(outside(b.commit([opposite])))).toEqual(["Committed"])
-        const claimed = outside(Effect.zipRight(b.coordinate([], [claim(1, 1)]), read(b, "jobs", 1, "k")))
+        const claimed = outside(Effect.andThen(b.coordinate([], [claim(1, 1)]), read(b, "jobs", 1, "k")))
         yield* waiting(2)
         const copy = outside(Effect.eventually(admin.unsafe("CALL fences.backfill_json()")))
         return yield* Effect.as(waiting(3), [commit, claimed, copy] as const)
@@ -138,7 +138,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       yield* Fiber.join(copy)
     }))
 
-  it.scopedLive("the routine for foreign writes follows a rename", () =>
+  it.live("the routine for foreign writes follows a rename", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       yield* Effect.scoped(open(admin, "early"))
@@ -148,7 +148,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(yield* read(store, "actors", 1, "k")).toBe("x")
     }))
 
-  it.scopedLive("seals a store that has lost a commit with only foreign writes", () =>
+  it.live("seals a store that has lost a commit with only foreign writes", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       const store = yield* open(admin, "forgetful", { partitions: 2 })
@@ -159,22 +159,22 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(partitions.map(({ owner }) => owner)).toEqual([rolledBack, rolledBack])
     }))
 
-  it.scopedLive("a node that is paused in a request holds no lock", () =>
+  it.live("a node that is paused in a request holds no lock", () =>
     Effect.gen(function*() {
       const proxy = yield* stalling(server.port)
       const paused = yield* open(yield* clientOf("own", proxy.port), "paused")
       const other = yield* open(yield* connect, "paused")
       yield* paused.coordinate([], [claim(0, 0)])
       proxy.isStalled = true
-      yield* Effect.fork(paused.commit([batch(0, 1, 1, put("actors", "ann", "1"))]))
-      yield* Effect.fork(paused.coordinate([put("members", "a", "1")], [claim(1, 0)]))
+      yield* Effect.forkChild(paused.commit([batch(0, 1, 1, put("actors", "ann", "1"))]))
+      yield* Effect.forkChild(paused.coordinate([put("members", "a", "1")], [claim(1, 0)]))
       yield* Effect.repeat(read(other, "actors", 0, "ann"), { until: (value) => value === "1", schedule: often })
       yield* Effect.repeat(other.coordinate([], []), { until: ({ members }) => members.length === 1, schedule: often })
       const view = yield* other.coordinate([put("members", "a")], [claim(0, 1, "b"), claim(1, 1, "b")])
       expect(view.partitions.slice(0, 2)).toEqual([{ owner: "b", epoch: 2 }, { owner: "b", epoch: 2 }])
     }))
 
-  it.scopedLive.each(["read committed", "serializable"])(
+  it.live.each(["read committed", "serializable"])(
     "a commit that has waited for a lock sees what came before it (%s)",
     (level) =>
       Effect.gen(function*() {
@@ -196,7 +196,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
           `INSERT INTO ${username}.outbox VALUES (1, 'sent', '')`
         ], (statement) => holder.executeRaw(statement, []))
         expect(yield* store.commit([batch(0, 1, 1)])).toEqual(["Committed"]) // a check of the epoch does not wait
-        const late = yield* Effect.fork(
+        const late = yield* Effect.forkChild(
           store.commit([batch(1, 1, 2, put("outbox", "sent")), batch(0, 1, 1, put("actors", "ann", "1"))])
         )
         yield* untilWaiting(admin, "Lock", 1)
@@ -207,21 +207,21 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       })
   )
 
-  it.scopedLive("a claim that has waited for a commit succeeds, and one that has waited for a claim does not", () =>
+  it.live("a claim that has waited for a commit succeeds, and one that has waited for a claim does not", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       const store = yield* open(admin, "claims", { partitions: 2 })
       const holder = yield* admin.reserve
       for (const statement of beginRoutine) yield* holder.executeRaw(statement, [])
       yield* holder.executeRaw("UPDATE claims.partitions SET era = 1, sequence = 1, epoch = partition", [])
-      const late = yield* Effect.forEach([0, 1], (number) => Effect.fork(store.coordinate([], [claim(number, 0)])))
+      const late = yield* Effect.forEach([0, 1], (number) => Effect.forkChild(store.coordinate([], [claim(number, 0)])))
       yield* untilWaiting(admin, "Lock", 2)
       yield* holder.executeRaw("COMMIT", [])
       yield* Fiber.joinAll(late)
       expect((yield* store.coordinate([], [])).partitions).toEqual([{ owner: "a", epoch: 1 }, { owner: "", epoch: 1 }])
     }))
 
-  it.scopedLive("loses no write of a row that another program changes at the same time", () =>
+  it.live("loses no write of a row that another program changes at the same time", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       const store = yield* open(admin, "touched")
@@ -230,13 +230,13 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       yield* holder.executeRaw("BEGIN", [])
       yield* holder.executeRaw("UPDATE touched.actors SET value = value", [])
       const write = store.commit([batch(0, 0, 2, put("actors", "ann", "2"))])
-      const late = yield* Effect.fork(Effect.retry(write, { times: 1 }))
+      const late = yield* Effect.forkChild(Effect.retry(write, { times: 1 }))
       yield* untilWaiting(admin, "Lock", 1)
       yield* holder.executeRaw("COMMIT", [])
       expect([yield* Fiber.join(late), yield* read(store, "actors", 0, "ann")]).toEqual([["Committed"], "2"])
     }))
 
-  it.scopedLive("reads no whole table after it was empty at a vacuum", () =>
+  it.live("reads no whole table after it was empty at a vacuum", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       yield* Effect.scoped(Effect.gen(function*() {
@@ -254,7 +254,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(yield* statistics).toEqual([{ rows: 0, deleted: 19 }])
     }))
 
-  it.scopedLive.each(["get", "scan"])(
+  it.live.each(["get", "scan"])(
     "reads less at a time after a %s has timed out, and more later",
     (call) =>
       Effect.gen(function*() {
@@ -288,7 +288,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       })
   )
 
-  it.scopedLive("a scan visits one row beyond its limit, none beyond its end, and deleted rows once", () =>
+  it.live("a scan visits one row beyond its limit, none beyond its end, and deleted rows once", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       const keys = Array.from({ length: 2_000 }, (_, i) => String(1_000 + i))
@@ -311,7 +311,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(found!.entries).toBeLessThan(10_000)
     }))
 
-  it.scopedLive("a reversed scan visits one row beyond its limit or its bytes, also with stale statistics", () =>
+  it.live("a reversed scan visits one row beyond its limit or its bytes, also with stale statistics", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       const last = (limit: number) => ({ ...whole("actors", 0, limit), isReversed: true })
@@ -335,7 +335,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(yield* statistics).toEqual([{ inserted: 52, scanned: 0, fetched: markers + 4 + 12 }])
     }))
 
-  it.scopedLive("seals a store whose commits the database has lost, and never reports an earlier epoch", () =>
+  it.live("seals a store whose commits the database has lost, and never reports an earlier epoch", () =>
     quiet(Effect.gen(function*() {
       const admin = yield* connect
       const store = yield* open(admin, "lost", { partitions: 3 })
@@ -354,7 +354,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       )
     })))
 
-  it.scopedLive("after a failure, writes no partition before it has found its commits in the others", () =>
+  it.live("after a failure, writes no partition before it has found its commits in the others", () =>
     quiet(Effect.gen(function*() {
       const admin = yield* connect
       const store = yield* open(admin, "audit", { partitions: 2 })
@@ -367,7 +367,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(yield* credit).toEqual(["Fenced"])
     })))
 
-  it.scopedLive("keeps what it has confirmed through a crash of the server, which confirms before it writes", () =>
+  it.live("keeps what it has confirmed through a crash of the server, which confirms before it writes", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       yield* runScript(admin, "CREATE ROLE hasty LOGIN SUPERUSER; ALTER ROLE hasty SET synchronous_commit = off")
@@ -380,7 +380,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(yield* Effect.retry(read(store, "actors", 0, "ann"), often)).toBe("1")
     }))
 
-  it.scopedLive("takes nothing from a standby, and reports nothing that a synchronous standby lacks", () =>
+  it.live("takes nothing from a standby, and reports nothing that a synchronous standby lacks", () =>
     Effect.gen(function*() {
       const admin = yield* connect
       const name = yield* address(server.port)
@@ -400,15 +400,15 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       name.leadTo(server.port)
 
       yield* requireAbsentStandby(server.port)
-      const first = yield* Effect.fork(Effect.flip(write))
+      const first = yield* Effect.forkChild(Effect.flip(write))
       yield* untilWaiting(admin, "SyncRep", 1)
       yield* admin`SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`
       yield* Fiber.join(first) // its rows are visible now
-      const fibers = yield* Effect.forEach(calls, (call) => Effect.fork(call))
+      const fibers = yield* Effect.forEach(calls, (call) => Effect.forkChild(call))
       const endings = fibers.map((fiber) => Effect.as(fiber.await, "has ended"))
       // the repeated batch waits for the standby with its lock, which no other call needs
       expect(yield* Effect.raceAll([Effect.as(untilWaiting(admin, "SyncRep", 4), "waits"), ...endings])).toBe("waits")
-      yield* Effect.zipRight(admin`ALTER SYSTEM RESET synchronous_standby_names`, admin`SELECT pg_reload_conf()`)
+      yield* Effect.andThen(admin`ALTER SYSTEM RESET synchronous_standby_names`, admin`SELECT pg_reload_conf()`)
       expect(yield* Fiber.joinAll(fibers)).toMatchObject([["Committed"], {}, "1", [{ hasMore: false }]])
     }))
 })

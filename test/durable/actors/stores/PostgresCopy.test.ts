@@ -14,5 +14,5 @@ it("a host of a restored copy does not seal the original when it reaches that", 
     [],
     []
   )
-  expect((await Effect.runPromise(Effect.zipRight(view, view))).partitions).toEqual([{ owner: "2:live", epoch: 3 }])
+  expect((await Effect.runPromise(Effect.andThen(view, view))).partitions).toEqual([{ owner: "2:live", epoch: 3 }])
 })

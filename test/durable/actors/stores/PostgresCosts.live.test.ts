@@ -44,7 +44,7 @@ describe.skipIf(binaries() === undefined)("the costs of PostgreSQL", { concurren
     return (text: string) => Effect.promise(async () => (await client.query(text)).rows?.flatMap(Object.values))
   })
 
-  it.scopedLive("a keyed ask of a sleeping actor takes two round trips, also after a purge", () =>
+  it.live("a keyed ask of a sleeping actor takes two round trips, also after a purge", () =>
     quiet(Effect.gen(function*() {
       const proxy = yield* Effect.acquireRelease(
         Effect.promise(() => countingProxy(server.port)),
@@ -77,7 +77,7 @@ describe.skipIf(binaries() === undefined)("the costs of PostgreSQL", { concurren
   const overwrite = (schema: string, commits: number, statistic: string) =>
     Effect.gen(function*() {
       const query = yield* connect
-      const sums = Effect.zipRight(
+      const sums = Effect.andThen(
         // a connection reports its statistics when it ends
         Effect.repeat(query("SELECT 1 FROM pg_stat_activity WHERE application_name = 'store'"), {
           until: (rows) => rows.length === 0,
@@ -136,10 +136,10 @@ describe.skipIf(binaries() === undefined)("the costs of PostgreSQL", { concurren
       expect(yield* growthIn("level")).toBeLessThan(1.2)
     }))
 
-  it.scopedLive("a restore cannot add a row that the store has in another era", () =>
+  it.live("a restore cannot add a row that the store has in another era", () =>
     Effect.gen(function*() {
       const query = yield* connect
-      yield* Effect.zipRight(migrate({ schema: "twice", partitions: 2 }), overwrite("twice", 1, "0"))
+      yield* Effect.andThen(migrate({ schema: "twice", partitions: 2 }), overwrite("twice", 1, "0"))
       yield* query("ALTER SCHEMA twice RENAME TO moved")
       yield* query("SET session_replication_role = replica") // without triggers, as in many restores
       const insert = (table: string, row: string) => query(`INSERT INTO moved.${table} VALUES (${row}, -1)`)
@@ -151,7 +151,7 @@ describe.skipIf(binaries() === undefined)("the costs of PostgreSQL", { concurren
       expect(yield* query("UPDATE moved.actors SET value = 'edited' WHERE partition = 0 RETURNING 1")).toEqual([1, 1])
     }))
 
-  it.scopedLive("a store of 0.3.0 is migrated under another name once no dump runs, and is then level", () =>
+  it.live("a store of 0.3.0 is migrated under another name once no dump runs, and is then level", () =>
     Effect.gen(function*() {
       const query = yield* connect
       const folder = mkdtempSync(join(tmpdir(), "synod-released-"))

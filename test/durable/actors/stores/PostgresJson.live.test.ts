@@ -63,7 +63,7 @@ describe.skipIf(binaries() === undefined)("JSON of durable actors in PostgreSQL"
 
   const prepared = (...args: Parameters<typeof open>) => Effect.tap(open(...args), ({ prepare }) => prepare)
 
-  it.scopedLive("follows each commit, and shows a row while its actor lists its generation", () =>
+  it.live("follows each commit, and shows a row while its actor lists its generation", () =>
     Effect.gen(function*() {
       const { commit, commitTo, query, seats, states } = yield* prepared(`it's "$1" $$ \\`)
       yield* commit(show("a", 1, "1"), seat("a", "1", 7, "ann"), seat("a", "2", 8, "bob"), put("actors", "x", ""))
@@ -83,7 +83,7 @@ describe.skipIf(binaries() === undefined)("JSON of durable actors in PostgreSQL"
       expect(yield* states).toEqual([[id, 1], [id, 2]])
     }))
 
-  it.scopedLive("copies older rows, while several nodes start and commits go on", () =>
+  it.live("copies older rows, while several nodes start and commits go on", () =>
     Effect.gen(function*() {
       const { commitTo, prepare, query } = yield* open("older")
       yield* commitTo(0, ...range(5).map((i) => show(`large${i}`, "x".repeat(600_000))))
@@ -99,7 +99,7 @@ describe.skipIf(binaries() === undefined)("JSON of durable actors in PostgreSQL"
       expect(yield* query("SELECT version FROM ~.store_version ORDER BY 1")).toEqual([[1], [2]])
     }))
 
-  it.scopedLive("stops waiting for a lock, and is complete after the copy and all partitions", () =>
+  it.live("stops waiting for a lock, and is complete after the copy and all partitions", () =>
     Effect.gen(function*() {
       const { commitTo, prepare, query, sql } = yield* open("locked")
       const mark = (type: string, isComplete: boolean) => envelope(`~derived/${type}`, { type, isComplete }, "counters")
@@ -115,7 +115,7 @@ describe.skipIf(binaries() === undefined)("JSON of durable actors in PostgreSQL"
       expect(yield* types).toEqual([["A", true], ["B", false], ["C", false]])
     }))
 
-  it.scopedLive("needs no further right after an administrator has migrated", () =>
+  it.live("needs no further right after an administrator has migrated", () =>
     Effect.gen(function*() {
       const { query, sql, states } = yield* open("rights")
       yield* query("CREATE ROLE clerk LOGIN")
@@ -129,7 +129,7 @@ describe.skipIf(binaries() === undefined)("JSON of durable actors in PostgreSQL"
       expect(yield* states).toEqual([["a", 1]])
     }))
 
-  it.scopedLive("JSON that the database refuses fails no commit, and is listed", () =>
+  it.live("JSON that the database refuses fails no commit, and is listed", () =>
     Effect.gen(function*() {
       yield* (yield* open("admin")).query("CREATE DATABASE latin ENCODING 'LATIN1' TEMPLATE template0")
       const { commit, errors, seats, states } = yield* prepared("refused", { database: "latin" })
@@ -144,7 +144,7 @@ describe.skipIf(binaries() === undefined)("JSON of durable actors in PostgreSQL"
       expect([yield* states, yield* errors]).toEqual([[["a", "é"], ["b", 3]], []])
     }))
 
-  it.scopedLive.each([
+  it.live.each([
     { rule: "CREATE INDEX ON ~.json_states ((1 / (state::int - 3))) WHERE id = 'a'", left: [["a", null]] },
     { rule: "ALTER TABLE ~.json_states ADD UNIQUE (state) INITIALLY DEFERRED", left: [["a", null]] },
     { rule: "ALTER TABLE ~.json_states ADD CHECK (id <> 'a' OR (state = '1') IS TRUE)", left: [] },
@@ -165,7 +165,7 @@ describe.skipIf(binaries() === undefined)("JSON of durable actors in PostgreSQL"
       expect([yield* states, yield* errors]).toEqual([[["a", 1], ["b", 3], ["c", 4]], []])
     }))
 
-  it.scopedLive("copies refused rows again with the statement of the guide", () =>
+  it.live("copies refused rows again with the statement of the guide", () =>
     Effect.gen(function*() {
       const { commit, errors, query, states } = yield* prepared("again")
       yield* query("CREATE INDEX numbers ON ~.json_states ((state::int))")
@@ -177,7 +177,7 @@ describe.skipIf(binaries() === undefined)("JSON of durable actors in PostgreSQL"
       expect([yield* states, yield* errors]).toEqual([[["a", "text"]], []])
     }))
 
-  it.scopedLive("takes one subtransaction for many rows, and answers from indexes", () =>
+  it.live("takes one subtransaction for many rows, and answers from indexes", () =>
     Effect.gen(function*() {
       const { commit, query } = yield* prepared("plans")
       yield* commit(...range(3_000).flatMap((i) => [show(`${i}`, i, `${i}`), seat(`${i}`, `${i}`, 1, i)]))

@@ -131,7 +131,7 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
   it.live("is turned on for existing actors, and off again", () =>
     quiet(Effect.gen(function*() {
       yield* on("later", false)(hold("a", 1, "ann"))
-      expect(yield* on("later", true)(Effect.zipRight(complete("later"), seen("later")))).toEqual(ann)
+      expect(yield* on("later", true)(Effect.andThen(complete("later"), seen("later")))).toEqual(ann)
       yield* on("later", false)(
         Effect.forEach(["json_states", "json_rows", "actor_types"], (name) => until(`TABLE later.${name}`, []))
       )
@@ -139,7 +139,7 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
 
   it.live("follows a changed Schema without a step", () =>
     quiet(Effect.gen(function*() {
-      yield* on("changed", true)(Effect.zipRight(complete("changed"), hold("a", 1, "ann")))
+      yield* on("changed", true)(Effect.andThen(complete("changed"), hold("a", 1, "ann")))
       const next = DurableActor.make("Show", {
         messages: [],
         state: Schema.Struct({ buyer: Schema.String }),
@@ -150,8 +150,8 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
         sql: true
       }).on(() => ({}))
       const rows = yield* until("SELECT state FROM changed.actor_states", [[{ buyer: "ann" }]]).pipe(
-        Effect.zipRight(complete("changed")),
-        Effect.zipRight(seen("changed")),
+        Effect.andThen(complete("changed")),
+        Effect.andThen(seen("changed")),
         Effect.provide(Layer.provideMerge(DurableActors.layer([next], timing), store("changed")))
       )
       expect(rows).toEqual([["a", { buyer: "ann" }], ann[1]])
@@ -221,14 +221,14 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
 
   it.live("rebuilds tables that were truncated", () =>
     Effect.gen(function*() {
-      yield* Effect.zipRight(complete("lost"), hold("a", 1, "ann"))
+      yield* Effect.andThen(complete("lost"), hold("a", 1, "ann"))
       yield* Effect.forEach(["TRUNCATE lost.json_states, lost.json_rows", "CALL lost.rebuild_json()"], query)
       expect([yield* seen("lost"), yield* query("TABLE lost.actor_types")]).toEqual([ann, [["Show", true]]])
     }).pipe(on("lost", true), quiet))
 
   it.live("is not complete until moved rows are stored, and holds no index back", () =>
     quiet(Effect.gen(function*() {
-      yield* on("moved", true)(Effect.zipRight(complete("moved"), hold("a", 1, "ann")))
+      yield* on("moved", true)(Effect.andThen(complete("moved"), hold("a", 1, "ann")))
       const seats = DurableActor.map(Schema.Int, Schema.String)
       const next = DurableActor.make("Show", {
         messages: [],
@@ -243,16 +243,16 @@ describe.skipIf(binaries() === undefined)("the option sql", { concurrent: false 
       yield* Effect.gen(function*() {
         expect(yield* Effect.retry(Stream.runCount(DurableActors.find(next, "count")), { times: 5 })).toBe(1)
         expect(yield* query("TABLE moved.actor_types")).toEqual([["Show", false]])
-        yield* Effect.zipRight(Stream.runDrain(DurableActors.migrate(next)), complete("moved"))
+        yield* Effect.andThen(Stream.runDrain(DurableActors.migrate(next)), complete("moved"))
         expect(yield* seen("moved")).toEqual([["a", 1], ["a", 0, "ann"], ann[1]])
       }).pipe(Effect.provide(Layer.provideMerge(DurableActors.layer([next], timing), store("moved"))))
     })))
 
   it.live("shows an imported archive", () =>
     quiet(Effect.gen(function*() {
-      yield* on("source", true)(Effect.zipRight(complete("source"), hold("a", 1, "ann")))
+      yield* on("source", true)(Effect.andThen(complete("source"), hold("a", 1, "ann")))
       const archive = yield* Effect.provide(Stream.runCollect(ActorArchive.exportStream), store("source"))
       yield* Effect.provide(ActorArchive.importStream(Stream.fromIterable(archive)), store("target"))
-      expect(yield* on("target", true)(Effect.zipRight(complete("target"), seen("target")))).toEqual(ann)
+      expect(yield* on("target", true)(Effect.andThen(complete("target"), seen("target")))).toEqual(ann)
     })))
 })

@@ -1,4 +1,4 @@
-import { Effect, Fiber, FiberSet, Layer } from "effect"
+import { Effect, Fiber, FiberSet, Layer, Semaphore } from "effect"
 import { describe, expect, it } from "vitest"
 import * as ActorStore from "../../../../src/durable/actors/ActorStore.js"
 import * as DiskActorStore from "../../../../src/durable/actors/DiskActorStore.js"
@@ -35,10 +35,10 @@ const narrow = (maxMessageBytes: number) =>
 
 /** The network of a node whose messages share a link with this speed. */
 const slow = (link: { bytesPerMilli: number; largest: number }) =>
-  Layer.scoped(
+  Layer.effect(
     Network,
     Effect.gen(function*() {
-      const [real, fork, turn] = [yield* Network, yield* FiberSet.makeRuntime(), yield* Effect.makeSemaphore(1)]
+      const [real, fork, turn] = [yield* Network, yield* FiberSet.makeRuntime(), yield* Semaphore.make(1)]
       const join: NetworkService["join"] = (options) =>
         Effect.map(real.join(options), (endpoint) => ({
           ...endpoint,
@@ -111,7 +111,7 @@ describe("a node without a replica, on a slow link", () => {
         const all = Effect.map(values, (found) => found.map((value) => new TextDecoder().decode(value).trim()))
         link.bytesPerMilli = 100
         // small reads succeed in between
-        const attempt = Effect.zipRight(Effect.ignore(read(store, "keys", 0, "absent")), all)
+        const attempt = Effect.andThen(Effect.ignore(read(store, "keys", 0, "absent")), all)
         expect(yield* Nodes.eventually(attempt, { within: "90 seconds" })).toEqual(keys)
         link.largest = 0
         yield* all
@@ -150,7 +150,7 @@ describe("a node without a replica, on Raft", () => {
       yield* soon(store.commit([batch(0, 0, 2, put("actors", "ann", "new"))]))
       yield* cluster.heal
       yield* cluster.cut([b!, x], [a!, c!])
-      const reading = yield* Effect.fork(Nodes.eventually(read(store, "actors", 0, "ann"), { within: "1 minute" }))
+      const reading = yield* Effect.forkChild(Nodes.eventually(read(store, "actors", 0, "ann"), { within: "1 minute" }))
       yield* Effect.sleep("20 seconds")
       yield* cluster.heal
       expect(yield* Fiber.join(reading)).toBe("new")

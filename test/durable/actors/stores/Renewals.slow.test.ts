@@ -61,8 +61,8 @@ story("an idle cluster appends nothing, and each node sees each host beat", func
 })
 
 const faults = {
-  "a change of the leader": ({ leader }) => Effect.zipRight(leader.pause, Effect.delay(leader.resume, 900)),
-  "a pause of a follower": ({ follower }) => Effect.zipRight(follower.pause, Effect.delay(follower.resume, 900)),
+  "a change of the leader": ({ leader }) => Effect.andThen(leader.pause, Effect.delay(leader.resume, 900)),
+  "a pause of a follower": ({ follower }) => Effect.andThen(follower.pause, Effect.delay(follower.resume, 900)),
   "a cut between the followers": ({ cluster, follower, other }) => cluster.cut([follower], [other]),
   "a cut in one direction": ({ cluster, follower, other }) => cluster.cut([follower], [other], { oneWay: true }),
   "a slow link": ({ cluster, follower, other }) => cluster.slow([follower], [other], 400)

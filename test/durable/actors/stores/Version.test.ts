@@ -12,7 +12,7 @@ import { at, simulated } from "./support.js"
 
 const nodes = ["a", "b", "c"]
 
-const withVersion1 = Layer.scoped(
+const withVersion1 = Layer.effect(
   ActorStore.ActorStore,
   makeReplicated(Effect.flatMap(Consensus, ({ replicate }) => replicate({ ...memoryMachine, version: 1 })), 2)
 )

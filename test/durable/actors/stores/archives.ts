@@ -56,7 +56,7 @@ export const unpause = (store: Store) =>
 
 /** Imports an archive, and resumes the store. It then has exactly the rows of the archive. */
 export const imported = (store: Store, ...pieces: ReadonlyArray<Uint8Array>) =>
-  Effect.zipRight(
+  Effect.andThen(
     Effect.provideService(ActorArchive.importStream(Stream.fromIterable(pieces)), ActorStore, store),
     unpause(store)
   )

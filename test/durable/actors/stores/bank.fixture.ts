@@ -1,8 +1,9 @@
 /** A node of a bank of durable actors, which also deposits and transfers. Its parent reads its reports. */
-import { Effect, Fiber, Layer, Logger, LogLevel, Schema } from "effect"
+import { Effect, Fiber, Latch, Layer, References, Schema } from "effect"
 import process from "node:process"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, Raft, Storage } from "synod"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+import * as OldEffect from "../../../old/Effect.js"
 
 export interface Settings {
   readonly node: string
@@ -41,9 +42,9 @@ const account = Account.on((self) => ({
 }))
 
 const report = (message: object) => Effect.sync(() => process.send!(message))
-const orders: Record<string, Effect.Latch> = { rest: Effect.unsafeMakeLatch(), stop: Effect.unsafeMakeLatch() }
-const audits = Effect.unsafeMakeLatch()
-process.on("message", (order: string) => (orders[order] ?? audits).unsafeOpen())
+const orders: Record<string, Latch.Latch> = { rest: Latch.makeUnsafe(), stop: Latch.makeUnsafe() }
+const audits = Latch.makeUnsafe()
+process.on("message", (order: string) => (orders[order] ?? audits).openUnsafe())
 process.on("disconnect", () => process.exit(1))
 
 let next = 0
@@ -56,7 +57,7 @@ const work = Effect.gen(function*() {
   yield* report({ confirmed: id })
   yield* DurableActor.ask(ref, new Transfer({ to: `${(7 * n + lifetime) % accounts}` }))
   yield* Effect.sleep(20)
-}).pipe(Effect.catchAll((error) => report({ failed: String(error) })))
+}).pipe(Effect.catch((error) => report({ failed: String(error) })))
 
 const audit = Effect.forEach(
   Array.from({ length: accounts }, (_, i) => `${i}`),
@@ -65,12 +66,12 @@ const audit = Effect.forEach(
 )
 
 const program = Effect.gen(function*() {
-  const workers = yield* Effect.forkAll([1, 2, 3, 4].map(() => Effect.repeat(work, { while: () => isWorking })))
+  const workers = yield* OldEffect.forkAll([1, 2, 3, 4].map(() => Effect.repeat(work, { while: () => isWorking })))
   yield* orders["rest"]!.await
   isWorking = false
   yield* Fiber.join(workers)
   yield* report({ isResting: true })
-  const answer = Effect.flatMap(Effect.zipRight(audits.close, audit), (ledgers) => report({ ledgers }))
+  const answer = Effect.flatMap(Effect.andThen(audits.close, audit), (ledgers) => report({ ledgers }))
   yield* Effect.raceFirst(orders["stop"]!.await, Effect.forever(audits.whenOpen(answer)))
 })
 
@@ -91,5 +92,5 @@ const layer = DurableActors.layer([account], { lostAfter: "1 second", timeout: "
   )
 )
 
-await Effect.runPromise(program.pipe(Effect.provide(layer), Logger.withMinimumLogLevel(LogLevel.Error)))
+await Effect.runPromise(program.pipe(Effect.provide(layer), Effect.provideService(References.MinimumLogLevel, "Error")))
 process.exit(0)

@@ -32,7 +32,7 @@ export const at = (node: Nodes.Node<ActorStore>) =>
 
 /** A node that serves a store in its memory. */
 export const served = (settings: Omit<MemorySettings, "network">) =>
-  Layer.scoped(
+  Layer.effect(
     ActorStore,
     Effect.tap(Effect.flatMap(Network, (network) => makeMemory({ ...settings, network })), serve)
   )

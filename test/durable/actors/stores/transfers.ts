@@ -35,7 +35,7 @@ const hasSends = (bytes: Uint8Array) =>
 /** Returns a backup with unfinished transfers. The account "last" has got 1 just before it. */
 export const backupUnderLoad = Effect.gen(function*() {
   yield* openAccounts
-  const fiber = yield* Effect.fork(traffic(5))
+  const fiber = yield* Effect.forkChild(traffic(5))
   yield* tell(Account, "last", new Deposit({ amount: 1 }))
   return yield* Effect.ensuring(Effect.repeat(backup(), { until: hasSends }), Fiber.interrupt(fiber))
 })

@@ -61,7 +61,7 @@ describe("maxOutboxBytes", () => {
   story("lets neither callers nor one busy lock keep other transactions from running", function*(stage) {
     const { Judge, waiting } = makeJudge()
     const a = yield* stage.host("a", [Wallet, Order, Judge], options)
-    yield* Effect.fork(together(range(20), () => outcomeOf(a.run(transaction([debit("busy", 1), waiting])))))
+    yield* Effect.forkChild(together(range(20), () => outcomeOf(a.run(transaction([debit("busy", 1), waiting])))))
     expect([yield* later(moved(a, "x"), 100), yield* order(a, 1), yield* later(a.run(balanceOf("shop")), 500)])
       .toEqual(["moved", "", 101])
   })
@@ -117,7 +117,7 @@ describe("a store with a maximum", () => {
   story("refuses self.transaction while it is full, also after a restart", function*(stage) {
     const a = yield* stage.host("a", types)
     yield* fill(a)
-    const b = yield* Effect.zipRight(a.stop, stage.host("b", types))
+    const b = yield* Effect.andThen(a.stop, stage.host("b", types))
     expect(count(yield* later(together(range(20), (i) => order(b, i)), 2_000), "Full")).toBeGreaterThan(17)
   }, { maxBytes: 15_000 })
 
@@ -136,7 +136,7 @@ story("a locked actor with finalizers stays awake, so they learn of an abort", f
   const { Judge, refuse, waiting } = makeJudge()
   const Shop = puppet("Shop", { hold: () => Effect.addFinalizer((exit) => Effect.sync(() => exits.push(exit._tag))) })
   const a = yield* stage.host("a", [Shop, Judge], { maxAwakeActors: 2 })
-  const open = yield* Effect.fork(outcomeOf(a.run(transaction([line(Shop, "s", "hold"), waiting]))))
+  const open = yield* Effect.forkChild(outcomeOf(a.run(transaction([line(Shop, "s", "hold"), waiting]))))
   yield* later(together(range(5), (i) => a.run(call(Shop, `x${i}`, "pass"))), 100)
   yield* later(refuse, 1_000)
   expect([yield* Fiber.join(open), exits]).toEqual(["no", ["Failure"]])

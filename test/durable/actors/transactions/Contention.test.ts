@@ -46,8 +46,8 @@ describe("under contention", () => {
       )
     )
     const kills = Effect.forever(Effect.gen(function*() {
-      const host = hosts[yield* Random.nextIntBetween(0, 2)]
-      yield* Effect.delay(host.kill, yield* Random.nextIntBetween(20, 200))
+      const host = hosts[yield* Random.nextIntBetween(0, 2, { halfOpen: true })]
+      yield* Effect.delay(host.kill, yield* Random.nextIntBetween(20, 200, { halfOpen: true }))
       yield* stage.host(host, [Wallet])
     }))
     yield* Effect.raceFirst(Effect.forEach(range(60), transfer, { concurrency: 4 }), Effect.raceFirst(audits, kills))

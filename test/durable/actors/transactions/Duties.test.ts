@@ -28,7 +28,7 @@ breaking("a vote before a commit", "an actor votes only when its earlier steps a
   const { submit } = epoch
   // the store is slow with the first transfer
   epoch.submit = (step) => step.foreign === undefined ? submit.call(epoch, step) : ++epoch.ticket
-  const first = yield* Effect.fork(a.run(transaction([credit("ann", 5)])))
+  const first = yield* Effect.forkChild(a.run(transaction([credit("ann", 5)])))
   yield* Effect.delay(a.run(move("ann", "bob", 1)), 100)
   yield* Fiber.join(first)
   return [104, 101]
@@ -36,8 +36,8 @@ breaking("a vote before a commit", "an actor votes only when its earlier steps a
 
 breaking("a step of a locked actor", "an actor that has voted handles nothing", function*({ a, epoch, judge }) {
   epoch.prepared.add = () => {}
-  const open = yield* Effect.fork(a.run(transaction([debit("ann", 1), judge.waiting])))
-  yield* Effect.fork(Effect.delay(a.run(balanceOf("ann")), 100))
+  const open = yield* Effect.forkChild(a.run(transaction([debit("ann", 1), judge.waiting])))
+  yield* Effect.forkChild(Effect.delay(a.run(balanceOf("ann")), 100))
   yield* Effect.delay(judge.agree, 200)
   yield* Fiber.join(open)
   return [99, 100]
@@ -66,7 +66,7 @@ breaking("an unconfirmed failure", unconfirmed, function*({ a, epoch }) {
 })
 
 breaking("an unconfirmed read", unconfirmed, function*({ a, epoch, judge, participant }) {
-  const open = yield* Effect.fork(a.run(transaction([debit("ann", 1), judge.waiting])))
+  const open = yield* Effect.forkChild(a.run(transaction([debit("ann", 1), judge.waiting])))
   yield* Effect.sleep(100)
   confirmAtOnce(epoch)
   for (const lock of participant.locks.all.values()) lock.home = { partition: 0, epoch: 0 }
@@ -77,7 +77,7 @@ breaking("an unconfirmed read", unconfirmed, function*({ a, epoch, judge, partic
 })
 
 breaking("two attempts of a key", "a coordinator has one attempt for each key", function*({ a, judge, locks }) {
-  const pay = Effect.fork(a.run(transaction([debit("ann", 1), judge.waiting], { key: "order" })))
+  const pay = Effect.forkChild(a.run(transaction([debit("ann", 1), judge.waiting], { key: "order" })))
   const first = yield* pay
   yield* Effect.sleep(100)
   locks.held.clear()

@@ -1,7 +1,8 @@
 /** A prepared step has all that a step can do, and any owner can apply it or drop it. */
-import { Effect, Fiber, Schema, Stream } from "effect"
+import { Effect, Fiber, Option, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors, Supervision } from "synod"
 import { describe, expect } from "vitest"
+import * as OldEffect from "../../../old/Effect.js"
 import { call, deadLetters, message, metric, notes, outcomeOf, puppet, range, work } from "../stage.js"
 import { all } from "../worker.js"
 import {
@@ -61,10 +62,9 @@ const makeShop = (options = {}, scripts = {}) => {
 const disturbances = {
   "nothing": (_, a) => Effect.succeed(a),
   "sleep": (_, a) => Effect.as(Effect.sleep(5_000), a),
-  "a kill": (stage, a, types) => Effect.zipRight(a.kill, stage.host("b", types, patient)),
-  "a stop": (stage, a, types) => Effect.zipRight(a.stop, stage.host("b", types, patient)),
-  "a restore": (stage, a, types) =>
-    Effect.zipRight(Effect.all([a.kill, stage.restore]), stage.host("b", types, patient))
+  "a kill": (stage, a, types) => Effect.andThen(a.kill, stage.host("b", types, patient)),
+  "a stop": (stage, a, types) => Effect.andThen(a.stop, stage.host("b", types, patient)),
+  "a restore": (stage, a, types) => Effect.andThen(Effect.all([a.kill, stage.restore]), stage.host("b", types, patient))
 }
 
 // github.com/dotnet/orleans/issues/8589: prepared state was unusable after a restart
@@ -113,7 +113,7 @@ describe("a prepared step", () => {
       )
       const a = yield* stage.host("a", [Shop, Judge], patient)
       yield* a.run(call(Shop, "s", "start"))
-      yield* Effect.fork(outcomeOf(a.run(transaction([line(Shop, "s", "stop"), waiting]))))
+      yield* Effect.forkChild(outcomeOf(a.run(transaction([line(Shop, "s", "stop"), waiting]))))
       yield* later(isCommitted ? agree : refuse)
       expect(attempts).toBe(1)
       expect((yield* later(a.run(notes(Shop, "s")))).toSorted()).toEqual(isCommitted ? [] : ["ended", "retried"])
@@ -123,11 +123,11 @@ describe("a prepared step", () => {
   story("reaches the subscribers of its actor when it is applied", function*(stage) {
     const [Shop, { Judge, agree, waiting }] = [makeShop(), makeJudge()]
     const a = yield* stage.host("a", [Shop, Judge], patient)
-    const first = yield* Effect.fork(
+    const first = yield* Effect.forkChild(
       a.run(Effect.flatMap(DurableActor.ref(Shop, "s"), (ref) => all(Stream.take(DurableActor.events(ref), 1))))
     )
-    yield* Effect.fork(later(a.run(transaction([line(Shop, "s", "everything"), waiting])), 100))
-    expect((yield* later(Fiber.poll(first), 500))._tag).toBe("None")
+    yield* Effect.forkChild(later(a.run(transaction([line(Shop, "s", "everything"), waiting])), 100))
+    expect((yield* later(Effect.sync(() => Option.fromUndefinedOr(first.pollUnsafe())), 500))._tag).toBe("None")
     yield* agree
     expect(yield* Effect.timeout(Fiber.join(first), 500)).toEqual([{ number: 1, event: "published" }])
   })
@@ -168,9 +168,9 @@ describe("a prepared step", () => {
     const Shop = makeShop({}, { slow: () => Effect.delay(Effect.fail("down"), 1_000) })
     const a = yield* stage.host("a", [Shop, Judge], { ...patient, maxJobAttempts: 1 })
     yield* a.run(call(Shop, "s", "setUp"))
-    const open = yield* later(Effect.fork(a.run(transaction([line(Shop, "s", "everything"), waiting]))))
+    const open = yield* later(Effect.forkChild(a.run(transaction([line(Shop, "s", "everything"), waiting]))))
     expect((yield* later(a.run(deadLetters))).length).toBe(1)
-    yield* Effect.zipRight(agree, Fiber.join(open))
+    yield* Effect.andThen(agree, Fiber.join(open))
     expect(yield* a.run(deadLetters)).toEqual([])
   })
 
@@ -184,7 +184,7 @@ describe("a prepared step", () => {
       }
     )
     const a = yield* stage.host("a", [Shop, Wallet])
-    yield* Effect.zipRight(a.run(call(Shop, "s", "arm")), Effect.sleep(1_000))
+    yield* Effect.andThen(a.run(call(Shop, "s", "arm")), Effect.sleep(1_000))
     for (const [amount, needsForce] of [[999, false], [1, true]]) {
       yield* outcomeOf(a.run(transaction([line(Shop, "s", "cancel"), debit("ann", amount)])))
       expect(yield* a.run(deadLetters)).toMatchObject([{ needsForce }])
@@ -218,7 +218,7 @@ describe("a prepared step", () => {
 describe("a full store", () => {
   const fill = (node, Shop, sizes = [2_000, 200, 20, 1]) =>
     Effect.forEach(sizes, (size) =>
-      Effect.iterate(0, {
+      OldEffect.iterate(0, {
         while: (i) => i >= 0,
         body: (i) =>
           Effect.match(node.run(call(Shop, `${size}.${i}`, `note ${"x".repeat(size)}`)), {
@@ -230,8 +230,8 @@ describe("a full store", () => {
   story("holds no lock: a part that it refuses releases the earlier ones", function*(stage) {
     const [Shop, { Judge, agreeWith, waiting }] = [makeShop(), makeJudge()]
     const a = yield* stage.host("a", [Shop, Judge, Wallet], patient)
-    const open = yield* Effect.fork(outcomeOf(a.run(transaction([debit("ann", 1), waiting]))))
-    yield* Effect.zipRight(later(fill(a, Shop), 100), agreeWith("y".repeat(20_000)))
+    const open = yield* Effect.forkChild(outcomeOf(a.run(transaction([debit("ann", 1), waiting]))))
+    yield* Effect.andThen(later(fill(a, Shop), 100), agreeWith("y".repeat(20_000)))
     expect([yield* Fiber.join(open), yield* a.run(balanceOf("ann")), yield* leftovers(stage)]).toEqual([
       "Full",
       100,
@@ -254,7 +254,7 @@ describe("a full store", () => {
       const a = yield* stage.host("a", [Shop, Judge, Wallet, Zone], { ...patient, stepTimeout: "1 hour" })
       const paint = (letter) => DurableActor.part(Zone, "z", new Paint({ letter }))
       yield* a.run(transaction([paint("a")]))
-      const open = yield* Effect.fork(outcomeOf(a.run(transaction([debit("ann", 1), paint("b"), refusing]))))
+      const open = yield* Effect.forkChild(outcomeOf(a.run(transaction([debit("ann", 1), paint("b"), refusing]))))
       yield* later(fill(a, Shop, [1_500]), 100)
       expect([yield* Fiber.join(open), yield* leftovers(stage)]).toEqual(["Full", []])
     }, { maxBytes: 40_000 })
@@ -270,7 +270,7 @@ describe("a full store", () => {
     })
     const parts = [line(Shop, "s", `note ${"y".repeat(1_000)}`), credit("ann", 1), line(Quiet, "q", "wait")]
     const buy = a.run(transaction(parts, { key: "order" }))
-    const open = yield* Effect.fork(buy)
+    const open = yield* Effect.forkChild(buy)
     yield* later(fill(a, Shop), 100)
     yield* later(fill(a, Shop), "9 minutes")
     expect([(yield* Fiber.join(open)).length, (yield* buy).length, yield* a.run(balanceOf("ann"))]).toEqual([3, 3, 101])
@@ -283,8 +283,8 @@ describe("a full store", () => {
 story("operators see a lock, who waits for it, and when it has lasted too long", function*(stage) {
   const { Judge, agree, waiting } = makeJudge()
   const a = yield* stage.host("locks", [Wallet, Judge], patient)
-  const open = yield* Effect.fork(a.run(transaction([debit("ann", 30), waiting])))
-  const read = yield* Effect.fork(later(a.run(balanceOf("ann")), 100))
+  const open = yield* Effect.forkChild(a.run(transaction([debit("ann", 30), waiting])))
+  const read = yield* Effect.forkChild(later(a.run(balanceOf("ann")), 100))
   const tools = yield* later(a.run(operator), 6_000)
   const lock = { role: "lock", actor: { type: "Wallet", id: "ann" }, waiting: 1, seconds: expect.closeTo(6, 0) }
   const [{ activity }, report] = yield* a.run(

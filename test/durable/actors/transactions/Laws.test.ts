@@ -83,8 +83,8 @@ describe("a transaction", () => {
   story("keeps calls waiting while it has a lock, and names that lock to those it delays too long", function*(stage) {
     const { Judge, agree, waiting } = makeJudge()
     const a = yield* stage.host("a", [Wallet, Judge], patient)
-    const open = yield* Effect.fork(a.run(transaction([debit("ann", 30), waiting])))
-    const read = yield* Effect.fork(Effect.delay(a.run(balanceOf("ann")), 100))
+    const open = yield* Effect.forkChild(a.run(transaction([debit("ann", 30), waiting])))
+    const read = yield* Effect.forkChild(Effect.delay(a.run(balanceOf("ann")), 100))
     const hasty = yield* Effect.flip(Effect.delay(a.run(balanceOf("ann", { timeout: 1_000 })), 200))
     expect(hasty.detail).toMatch(/the transaction \S+ has locked it for Debit, and has gone on to Judge "j"/)
     yield* agree
@@ -103,7 +103,7 @@ describe("a transaction", () => {
   story("ends a cycle through the ask of an ordinary handler", function*(stage) {
     const Asker = puppet("Zeta", { read: () => Effect.map(Effect.delay(balanceOf("ann"), 200), String) })
     const a = yield* stage.host("a", [Wallet, Asker])
-    const read = yield* Effect.fork(a.run(call(Asker, "z", "read")))
+    const read = yield* Effect.forkChild(a.run(call(Asker, "z", "read")))
     const cycle = Effect.delay(a.run(transaction([debit("ann", 1), line(Asker, "z", "note x")])), 50)
     expect([yield* outcomeOf(cycle), yield* Fiber.join(read), yield* a.run(notes(Asker, "z"))])
       .toEqual(["Overloaded", "100", ["100"]])
@@ -183,7 +183,7 @@ describe("only the verdict decides", () => {
   // github.com/matrixorigin/matrixone/issues/15670: a lock was freed while its commit travelled
   story("a lock outlasts every timeout while its verdict is on the way", function*(stage) {
     const a = yield* stage.host("a", [Wallet], { transactionTimeout: 100, lostAfter: "1 minute" })
-    const open = yield* Effect.fork(a.run(move("ann", "bob", 10)))
+    const open = yield* Effect.forkChild(a.run(move("ann", "bob", 10)))
     const [millis, balance] = yield* Effect.delay(Effect.timed(a.run(balanceOf("ann"))), 500)
     expect([Duration.toMillis(millis) > 1_000, balance, yield* Fiber.join(open)]).toEqual([true, 90, [90, undefined]])
   }, slowVerdicts)
@@ -192,7 +192,7 @@ describe("only the verdict decides", () => {
   chainStory("a reader of the store can see half of a transaction, and calls then wait for the rest", function*(stage) {
     const a = yield* stage.host("a", [Wallet], { lostAfter: "1 minute" })
     const stored = (id) => a.run(Effect.flatMap(DurableActor.ref(Wallet, id), DurableActor.stateJson))
-    yield* Effect.zipRight(Effect.fork(a.run(move("ann", "bob", 10))), Effect.sleep(500))
+    yield* Effect.andThen(Effect.forkChild(a.run(move("ann", "bob", 10))), Effect.sleep(500))
     expect((yield* together(["ann", "bob"], stored)).map(({ value }) => value)).toEqual([undefined, "110"])
     expect(yield* a.run(balanceOf("ann"))).toBe(90)
   }, {

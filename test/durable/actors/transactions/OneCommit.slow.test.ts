@@ -29,7 +29,7 @@ const rowsOf = (commits) =>
     writes
   )
 const hostsOf = (stage, names, types, options = {}) =>
-  Effect.zipLeft(together([...names], (name) => stage.host(name, types, options)), Effect.sleep(10_000))
+  Effect.tap(together([...names], (name) => stage.host(name, types, options)), Effect.sleep(10_000))
 const buy = (i, options) => transaction([debit(`buyer${i}`, 3), credit(`seller${i}`, 2), credit("fees", 1)], options)
 
 for (const names of ["a", "abc"]) {
@@ -73,7 +73,7 @@ for (const victims of ["a", "b", "abc"]) {
           i % 3 === 1 ? { key: `order${i}` } : {}
         )
       watch.after = () => Effect.sleep(500)
-      const calls = yield* Effect.fork(x.run(together(range(24), sell)))
+      const calls = yield* Effect.forkChild(x.run(together(range(24), sell)))
       yield* Effect.sleep(700)
       yield* together(hosts.filter(({ name }) => victims.includes(name)), (host) => host.kill)
       watch.after = () => Effect.void
@@ -111,8 +111,8 @@ watched("parts that do not fit into one commit take the chain", function*(stage,
 story("a pause of the actor for which a part waits ends its transaction", function*(stage) {
   const judge = makeJudge()
   const a = yield* stage.host("a", [Wallet, judge.Judge], patient)
-  yield* Effect.fork(outcomeOf(a.run(transaction([credit("bob", 1), judge.waiting]))))
-  const second = yield* Effect.delay(Effect.fork(outcomeOf(a.run(move("ann", "bob", 7)))), 100)
+  yield* Effect.forkChild(outcomeOf(a.run(transaction([credit("bob", 1), judge.waiting]))))
+  const second = yield* Effect.delay(Effect.forkChild(outcomeOf(a.run(move("ann", "bob", 7)))), 100)
   yield* Effect.delay(operatorAt(a).pause({ type: "Wallet", id: "bob" }), 1_000)
   expect([yield* Fiber.join(second), yield* a.run(audit("ann"))]).toEqual(["Paused", [100]])
   yield* judge.agree
@@ -151,8 +151,8 @@ watched(
     )
     yield* a.run(call(Feed, "f", "post one"))
     watch.after = () => Effect.sleep(500)
-    yield* Effect.fork(a.run(transaction([line(Feed, "f", "post two"), credit("fees", 1)])))
-    const read = yield* Effect.fork(Effect.delay(a.run(Stream.runCollect(Stream.take(events, 3))), 100))
+    yield* Effect.forkChild(a.run(transaction([line(Feed, "f", "post two"), credit("fees", 1)])))
+    const read = yield* Effect.forkChild(Effect.delay(a.run(Stream.runCollect(Stream.take(events, 3))), 100))
     yield* Effect.delay(a.run(call(Feed, "f", "post three")), 1_000)
     expect(Array.from(yield* Fiber.join(read), ({ event }) => event)).toEqual(["one", "two", "three"])
   }

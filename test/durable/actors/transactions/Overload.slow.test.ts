@@ -50,12 +50,12 @@ describe("an actor that hangs", () => {
           start: (self) => self.transaction(parts(), outcomes)
         })
         const a = yield* stage.host("a", [Wallet, Shop])
-        if (place !== "the part") yield* Effect.fork(outcomeOf(a.run(post(Shop, "z", "stall"))))
-        yield* Effect.fork(Effect.delay(a.run(begin(Shop, parts)), 10))
+        if (place !== "the part") yield* Effect.forkChild(outcomeOf(a.run(post(Shop, "z", "stall"))))
+        yield* Effect.forkChild(Effect.delay(a.run(begin(Shop, parts)), 10))
         yield* Effect.sleep(6_000)
         // other transactions pass their trials meanwhile
         const other = outcomeOf(transaction([debit("bob", 1), line(Shop, "z", "pass")]))
-        yield* Effect.fork(a.run(other))
+        yield* Effect.forkChild(a.run(other))
         const read = (i) => Effect.delay(outcomeOf(balanceOf("ann", { timeout: 500 })), 1_000 * i)
         expect(yield* a.run(together(range(20), read))).toEqual(range(20).map(() => 100))
         isMended = true

@@ -7,6 +7,7 @@ import { ActorNode } from "synod/durable"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import { vi } from "vitest"
 import { binaries, type Server, start } from "../../../../benchmarks/suites/commit/postgres.js"
+import * as OldLayer from "../../../old/Layer.js"
 import { scaled } from "../../../scale.js"
 import { client } from "../../../services/consensus/shared-log/postgres.js"
 import { quiet } from "../../../services/support.js"
@@ -64,10 +65,10 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
   /** A host that stores its locks, and whose commits that end a lock wait for `gate`. */
   const held = (schema: string, types: Array<never>, gate: Deferred.Deferred<void>) => {
     const unlocks = ({ writes }) => writes.some(({ key, value }) => key.startsWith("!lock/") && value === undefined)
-    const store = Layer.map(PostgresActorStore.layer({ node: "a", schema, partitions: 2 }), (context) => {
+    const store = OldLayer.map(PostgresActorStore.layer({ node: "a", schema, partitions: 2 }), (context) => {
       const inner = Context.get(context, ActorStore.ActorStore)
       const commit = (batches) =>
-        Effect.zipRight(batches.some(unlocks) ? Deferred.await(gate) : Effect.void, inner.commit(batches))
+        Effect.andThen(batches.some(unlocks) ? Deferred.await(gate) : Effect.void, inner.commit(batches))
       return Context.make(ActorStore.ActorStore, { ...inner, commit, takesForeignWrites: undefined })
     })
     return Effect.provide(
@@ -81,7 +82,7 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
   it.live.each(["agree", "refuse"])(
     "show the steps of locked actors from the verdict on, if that is to %s",
     (verdict) => {
-      const [judge, gate] = [makeJudge(), Deferred.unsafeMake<void>(undefined)]
+      const [judge, gate] = [makeJudge(), Deferred.makeUnsafe<void>()]
       const write = (city: string) => (given) => {
         given.state = { city, rings: 0 }
         given.books.set(1, "one")
@@ -121,12 +122,12 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
       return Effect.gen(function*() {
         for (const id of old) yield* step(Shelf, id, write("Lyon"))
         const parts = Object.entries(changes).map(([id, body]) => part(Shelf, id, run(body)))
-        const running = yield* Effect.fork(outcomeOf(transaction([...parts, judge.waiting])))
+        const running = yield* Effect.forkChild(outcomeOf(transaction([...parts, judge.waiting])))
         yield* until(verdict, "!lock", parts.length)
         expect(yield* both).toEqual([before, before])
-        yield* Effect.zipRight(judge[verdict], until(verdict, "!verdict", 1))
+        yield* Effect.andThen(judge[verdict], until(verdict, "!verdict", 1))
         expect(yield* both).toEqual([before, after])
-        yield* Effect.zipRight(Deferred.succeed(gate, undefined), Fiber.join(running))
+        yield* Effect.andThen(Deferred.succeed(gate, undefined), Fiber.join(running))
         expect(yield* both).toEqual([after, after])
       }).pipe(
         Effect.ensuring(Effect.all([judge.agree, Deferred.succeed(gate, undefined)])),
@@ -144,30 +145,30 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
     )
 
   it.live("have the whole of a transfer of which the table has half", () => {
-    const gate = Deferred.unsafeMake<void>(undefined)
+    const gate = Deferred.makeUnsafe<void>()
     return Effect.gen(function*() {
       for (const id of ["ann", "bob"]) yield* transaction([credit(id, 1, Wallet)])
-      yield* Effect.zipRight(complete("half"), until("half", "!verdict", 0))
-      const running = yield* Effect.fork(transaction([debit("ann", 30, Wallet), credit("bob", 30, Wallet)]))
-      yield* Effect.zipRight(until("half", "!lock", 1), until("half", "!verdict", 1))
+      yield* Effect.andThen(complete("half"), until("half", "!verdict", 0))
+      const running = yield* Effect.forkChild(transaction([debit("ann", 30, Wallet), credit("bob", 30, Wallet)]))
+      yield* Effect.andThen(until("half", "!lock", 1), until("half", "!verdict", 1))
       expect(yield* sums("half")).toEqual([[232, 202]])
-      yield* Effect.zipRight(Deferred.succeed(gate, undefined), Fiber.join(running))
+      yield* Effect.andThen(Deferred.succeed(gate, undefined), Fiber.join(running))
       expect(yield* sums("half")).toEqual([[202, 202]])
     }).pipe(Effect.ensuring(Deferred.succeed(gate, undefined)), held("half", [Wallet], gate), quiet)
   })
 
   it.live("have the whole of a transaction that is too large for one commit", () => {
-    const gate = Deferred.unsafeMake<void>(undefined)
+    const gate = Deferred.makeUnsafe<void>()
     const ids = range(8).map(String)
     const count = (from: string) => `(SELECT count(*)::int FROM ${from} WHERE length(value #>> '{}') = 1000)`
     const counts = query(`SELECT ${count(tablesOf("large").rows)}, ${count(viewsOf("large").rows)}`)
     return Effect.gen(function*() {
-      yield* Effect.zipRight(step(Shelf, "0", ({ books }) => books.set(0, "first")), complete("large"))
+      yield* Effect.andThen(step(Shelf, "0", ({ books }) => books.set(0, "first")), complete("large"))
       const parts = ids.map((id) => part(Shelf, id, run(({ books }) => books.set(1, "x".repeat(1_000)))))
-      const running = yield* Effect.fork(transaction(parts))
+      const running = yield* Effect.forkChild(transaction(parts))
       yield* Effect.raceFirst(until("large", "!verdict", 1), Fiber.join(running))
       expect(yield* counts).toEqual([[1, ids.length]])
-      yield* Effect.zipRight(Deferred.succeed(gate, undefined), Fiber.join(running))
+      yield* Effect.andThen(Deferred.succeed(gate, undefined), Fiber.join(running))
     }).pipe(Effect.ensuring(Deferred.succeed(gate, undefined)), held("large", [Shelf], gate), quiet)
   })
 

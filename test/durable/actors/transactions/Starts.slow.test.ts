@@ -101,7 +101,7 @@ describe("self.transaction", () => {
       for (const _ of range(30)) {
         yield* Effect.sleep(500)
         if (hasCrashed) {
-          yield* Effect.zipRight(
+          yield* Effect.andThen(
             a.kill,
             Effect.suspend(() => (hasCrashed = false, stage.host(a, [Wallet, Poison, Buyer])))
           )
@@ -123,10 +123,10 @@ describe("self.transaction", () => {
     const a = yield* stage.host("a", [Wallet, Order])
     yield* Effect.all([control(a, "pause", "Wallet", "bob"), a.run(call(Order, "o", "pay 1")), a.stop])
     const b = yield* stage.host("b", [Wallet, Next])
-    const migrating = yield* Effect.fork(b.run(Stream.runDrain(DurableActors.migrate(Next))))
+    const migrating = yield* Effect.forkChild(b.run(Stream.runDrain(DurableActors.migrate(Next))))
     expect(yield* later(b.run(DurableActors.migrationStatus(Next)), 10_000))
       .toMatchObject({ isFinished: false, obstacles: ["a transaction with Tell for Order \"o\" has not ended"] })
-    yield* Effect.zipRight(control(b, "resume", "Wallet", "bob"), Fiber.join(migrating))
+    yield* Effect.andThen(control(b, "resume", "Wallet", "bob"), Fiber.join(migrating))
     expect(yield* b.run(notes(Next, "o"))).toEqual(["paid"])
   })
 
@@ -141,7 +141,7 @@ describe("self.transaction", () => {
       const b = yield* stage.host("b", [Later, Giver], options)
       yield* Effect.all([control(b, "pause", "Wallet", "bob"), b.run(call(Giver, "g", "give")), b.stop])
       const c = yield* stage.host("c", [Wallet, Giver], options)
-      yield* Effect.zipRight(control(c, "resume", "Wallet", "bob"), later(c.stop, 20_000))
+      yield* Effect.andThen(control(c, "resume", "Wallet", "bob"), later(c.stop, 20_000))
       const d = yield* stage.host("d", [Later, Giver], options)
       expect(yield* later(d.run(notes(Giver, "g")), 5_000)).toEqual([ending])
     })
@@ -182,7 +182,7 @@ describe("self.transaction", () => {
     })
     const a = yield* stage.host("a", [Old, Wallet], { maxStepBytes: 40_000 })
     for (const _ of range(12)) yield* a.run(call(Old, "r", `note ${"x".repeat(1_000)}`))
-    const b = yield* Effect.zipRight(a.stop, stage.host("b", [New, Wallet, Buyer], { maxStepBytes: 40_000 }))
+    const b = yield* Effect.andThen(a.stop, stage.host("b", [New, Wallet, Buyer], { maxStepBytes: 40_000 }))
     yield* b.run(call(Buyer, "b", "buy"))
     yield* later(b.run(Stream.runDrain(DurableActors.migrate(New))))
     expect(yield* later(b.run(notes(Buyer, "b")))).toEqual(["paid"])
@@ -202,7 +202,7 @@ describe("self.transaction", () => {
     const a = yield* stage.host("a", [Wallet, Order])
     yield* together(range(80), (i) => a.run(call(Order, `o${i % 2}`, "pay 1")))
     for (const _ of range(4)) {
-      yield* Effect.delay(a.kill, yield* Random.nextIntBetween(1, 120))
+      yield* Effect.delay(a.kill, yield* Random.nextIntBetween(1, 120, { halfOpen: true }))
       yield* stage.host(a, [Wallet, Order])
     }
     const seen = yield* later(together(["o0", "o1"], (id) => a.run(notes(Order, id))), 30_000)
@@ -235,7 +235,7 @@ describe("the transaction of a job", () => {
     const parts = [debit("ann", 1), debit("bob", 2)]
     const Worker = workerOf(() =>
       ++attempts === 1
-        ? Effect.zipRight(transaction(parts), Effect.fail("again"))
+        ? Effect.andThen(transaction(parts), Effect.fail("again"))
         : Effect.map(transaction(parts.toReversed()), String)
     )
     const a = yield* stage.host("a", [Wallet, Worker])

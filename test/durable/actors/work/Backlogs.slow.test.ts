@@ -1,12 +1,12 @@
 import { expect, it } from "@effect/vitest"
-import { Activity, DurableClock, DurableQueue } from "@effect/workflow"
-import { Effect, Layer, Option, Schema } from "effect"
+import { Effect, Latch, Layer, Option, Schema } from "effect"
+import { Activity, DurableClock, DurableQueue } from "effect/workflow"
 import { ActorStore, DurableActor, DurableActors } from "synod"
 import { overviewLines } from "synod/cli/internal/actors/views"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { overview } from "synod/durable/actors/internal/operations/overview"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import * as Metrics from "synod/edition/Metrics"
+import * as Metrics from "synod/fibers/Metrics"
 import { advance } from "synod/lab/testing/DurableActorTest"
 import { body, declare, finish, Job, start } from "../../workflows/office.js"
 import { call, logInto, puppet, range, story, together, work } from "../stage.js"
@@ -36,10 +36,10 @@ const gaugesAt = (node, labels) =>
   })
 
 forEachKind("waiting work is in the report, the status and the gauges", function*({ host, kind }) {
-  const gate = yield* Effect.makeLatch()
+  const gate = yield* Latch.make()
   const labels = { node: `backlog-${kind.label}`, ...classes[kind.label] }
   const a = yield* host(labels.node, () => gate.await, { slots: 1 })
-  for (const id of ["running", "old", "young"]) yield* Effect.zipRight(a.run(kind.begin(id)), Effect.sleep(20_000))
+  for (const id of ["running", "old", "young"]) yield* Effect.andThen(a.run(kind.begin(id)), Effect.sleep(20_000))
 
   const [waiting, age] = yield* gaugesAt(a, labels)
   expect([waiting, age > 30 && age < 41]).toEqual([2, true])
@@ -48,19 +48,19 @@ forEachKind("waiting work is in the report, the status and the gauges", function
   expect(status.join("\n")).toMatch(new RegExp(`${labels.kind} +"?${labels.name}"? +2 +40`))
   expect((yield* reportAt(a)).stuck.filter(({ id }) => id !== "running")).toEqual([])
 
-  yield* Effect.zipRight(gate.open, Effect.sleep(10_000))
+  yield* Effect.andThen(gate.open, Effect.sleep(10_000))
   expect(yield* gaugesAt(a, labels)).toEqual([0, 0])
   expect(yield* figuresAt(a)).toEqual([])
 })
 
 forEachKind("the age is that of the oldest work that still waits", function*({ host, kind }) {
   const a = yield* host("a", (id) => id === "first" ? Effect.sleep(50_000) : Effect.never, { slots: 1 })
-  for (const id of ["first", "old", "young"]) yield* Effect.zipRight(a.run(kind.begin(id)), Effect.sleep(20_000))
+  for (const id of ["first", "old", "young"]) yield* Effect.andThen(a.run(kind.begin(id)), Effect.sleep(20_000))
   expect(yield* figuresAt(a)).toEqual([[1, 20]])
 })
 
 forEachKind("the age goes on through an outage, and its note ends with the backlog", function*({ host, keys, kind }) {
-  const gate = yield* Effect.makeLatch()
+  const gate = yield* Latch.make()
   const a = yield* host("a", () => gate.await, { slots: 1 })
   yield* a.run(together(["x", "y", "z"], kind.begin))
   yield* Effect.delay(a.kill, 20_000)
@@ -68,7 +68,7 @@ forEachKind("the age goes on through an outage, and its note ends with the backl
   yield* Effect.sleep(20_000)
   expect((yield* figuresAt(b)).map(([, seconds]) => seconds)).toEqual([300])
 
-  yield* Effect.zipRight(gate.open, Effect.sleep(100_000))
+  yield* Effect.andThen(gate.open, Effect.sleep(100_000))
   expect([yield* figuresAt(b), (yield* keys("counters")).includes("~waits")]).toEqual([[], false])
 })
 
@@ -76,11 +76,11 @@ forEachKind("a long wait is logged once for its class, and again after it has dr
   const { host, kind, logged } = stage
   const a = yield* host("a", () => Effect.sleep(25_000), { slots: 1 })
   const beginAll = (prefix, count) => a.run(together(range(count), (n) => kind.begin(`${prefix}${n}`)))
-  yield* Effect.zipRight(beginAll("short", 2), Effect.sleep(60_000))
+  yield* Effect.andThen(beginAll("short", 2), Effect.sleep(60_000))
   expect(logged(warning)).toEqual([])
 
   for (const round of [1, 2]) {
-    yield* Effect.zipRight(beginAll(`round ${round}/`, 5), Effect.sleep(140_000))
+    yield* Effect.andThen(beginAll(`round ${round}/`, 5), Effect.sleep(140_000))
     expect(logged(warning)).toHaveLength(round)
   }
   expect(logged(warning)[0]).toContain(classes[kind.label].name)
@@ -96,7 +96,7 @@ forEachKind("work in a paused store is neither logged nor stuck", function*({ ho
   const b = yield* host("b", () => Effect.sleep(5_000), { slots: 1 })
   yield* Effect.sleep(90_000)
   expect((yield* reportAt(b)).stuck).toEqual([])
-  yield* Effect.zipRight(b.run(DurableActors.resume("store")), Effect.sleep(60_000))
+  yield* Effect.andThen(b.run(DurableActors.resume("store")), Effect.sleep(60_000))
   expect(logged(warning)).toEqual([])
 })
 
@@ -116,25 +116,25 @@ const notesIn = ({ keys }) => Effect.map(keys("counters"), (all) => all.filter((
 
 story("a queue without a worker keeps its figures while it sleeps, and through a crash", function*(stage) {
   const a = yield* stage.start("a", hostOf(renders))
-  yield* Effect.zipRight(a.run(start("x")), Effect.sleep(200_000))
+  yield* Effect.andThen(a.run(start("x")), Effect.sleep(200_000))
   expect((yield* reportAt(a)).figures.awake).toBe(0)
   expect(yield* figuresAt(a)).toEqual([[1, 200]])
 
-  yield* Effect.zipRight(a.run(start("y")), Effect.sleep(100))
+  yield* Effect.andThen(a.run(start("y")), Effect.sleep(100))
   yield* a.kill
   const b = yield* stage.start("b", hostOf(renders))
   yield* Effect.sleep(100_000)
   expect(yield* figuresAt(b)).toEqual([[2, 300]])
   expect(stage.logged(/queue "Pdfs" wait for a worker/)).toHaveLength(2)
 
-  yield* b.run(Effect.forkDaemon(DurableQueue.makeWorker(Pdfs, () => Effect.succeed("done"))))
+  yield* b.run(Effect.forkDetach(DurableQueue.makeWorker(Pdfs, () => Effect.succeed("done"))))
   yield* Effect.sleep(5_000)
   expect([yield* figuresAt(b), yield* notesIn(stage)]).toEqual([[], []])
 })
 
 story("a purged queue has no backlog", function*(stage) {
   const a = yield* stage.start("a", hostOf(renders))
-  yield* Effect.zipRight(a.run(start("x")), Effect.sleep(1_000))
+  yield* Effect.andThen(a.run(start("x")), Effect.sleep(1_000))
   expect(yield* notesIn(stage)).toHaveLength(1)
   yield* a.run(Effect.flatMap(DurableActor.ref(ActorQueues.store(), "DurableQueue/Pdfs"), DurableActors.purge))
   expect([yield* figuresAt(a), yield* notesIn(stage)]).toEqual([[], []])
@@ -153,9 +153,9 @@ const asEarlierRelease = (store) => ({
 
 story("the next owner corrects a note that an earlier release has left stale", function*(stage) {
   const a = yield* stage.start("a", hostOf(renders))
-  yield* Effect.zipRight(a.run(start("x")), Effect.sleep(1_000))
+  yield* Effect.andThen(a.run(start("x")), Effect.sleep(1_000))
   keepsNotes = true
-  yield* a.run(Effect.forkDaemon(DurableQueue.makeWorker(Pdfs, () => Effect.succeed("done"))))
+  yield* a.run(Effect.forkDetach(DurableQueue.makeWorker(Pdfs, () => Effect.succeed("done"))))
   yield* Effect.delay(a.stop, 1_000)
   keepsNotes = false
   expect(yield* notesIn(stage)).toHaveLength(1)
@@ -192,7 +192,7 @@ story("jobs that wait for their own concurrency are counted, and are no trouble"
   const scripts = { run: (self) => self.run(work("nap")), nap: () => Effect.sleep(20_000) }
   const Slow = puppet("Slow", scripts, { jobOptions: { Work: { concurrency: 1 } } })
   const a = yield* host("a", [Slow])
-  yield* Effect.zipRight(a.run(Effect.replicateEffect(call(Slow, "x", "run"), 8)), Effect.sleep(110_000))
+  yield* Effect.andThen(a.run(Effect.replicateEffect(call(Slow, "x", "run"), 8)), Effect.sleep(110_000))
   expect(yield* figuresAt(a)).toEqual([[2, 110]])
   expect([(yield* reportAt(a)).stuck, logged(/./)]).toEqual([[], []])
 })
@@ -200,7 +200,7 @@ story("jobs that wait for their own concurrency are counted, and are no trouble"
 story("executions that wait for their permits are no trouble", function*({ logged, start: launch }) {
   const naps = Job.toLayer(() => Effect.as(Activity.make({ name: "nap", execute: Effect.sleep(20_000) }), "done"))
   const a = yield* launch("a", hostOf(naps, { concurrency: { Job: 1 } }))
-  yield* Effect.zipRight(a.run(together(range(8), (n) => start(`${n}`))), Effect.sleep(110_000))
+  yield* Effect.andThen(a.run(together(range(8), (n) => start(`${n}`))), Effect.sleep(110_000))
   const { backlogs, slow, stuck } = yield* reportAt(a)
   expect([backlogs, slow, stuck, logged(/./)]).toEqual([[], [], [], []])
 })
@@ -208,7 +208,7 @@ story("executions that wait for their permits are no trouble", function*({ logge
 story("an activity that sleeps until its turn at a rate limit is no trouble", function*({ logged, start: launch }) {
   const turn = Activity.make({ name: "turn", execute: DurableClock.sleep({ name: "turn", duration: 55_000 }) })
   const a = yield* launch("a", hostOf(Job.toLayer(() => Effect.as(turn, "done"))))
-  yield* Effect.zipRight(a.run(start()), Effect.sleep(50_000))
+  yield* Effect.andThen(a.run(start()), Effect.sleep(50_000))
   expect([(yield* reportAt(a)).stuck, logged(/./)]).toEqual([[], []])
 })
 
@@ -222,7 +222,7 @@ for (const [concurrency, isCapped] of [[14, false], [15, true]]) {
     const a = yield* host("a", [Room], { maxRunningJobs: 16 })
     const line = expect.stringMatching(/Work of Room have a concurrency of 15, .* at most 14 .* maxRunningJobs/)
     expect(logged(/./)).toEqual(isCapped ? [line] : [])
-    yield* Effect.zipRight(a.run(together(range(20), (n) => call(Room, `${n}`, "run"))), Effect.sleep(1_000))
+    yield* Effect.andThen(a.run(together(range(20), (n) => call(Room, `${n}`, "run"))), Effect.sleep(1_000))
     expect(running).toBe(14)
   })
 }
@@ -235,14 +235,14 @@ for (const [concurrency, isCapped] of [[9, false], [10, true]]) {
       "a",
       hostOf(Job.toLayer(() => stay), { maxRunning: 10, concurrency: { Job: concurrency } })
     )
-    yield* Effect.zipRight(a.run(together(range(12), (n) => start(`${n}`))), Effect.sleep(15_000))
+    yield* Effect.andThen(a.run(together(range(12), (n) => start(`${n}`))), Effect.sleep(15_000))
     const line = expect.stringMatching(/Job has a concurrency of 10, .* at most 9 .* maxRunning/)
     expect([running, stage.logged(/./)]).toEqual([9, isCapped ? [line] : []])
   })
 }
 
 story("a concurrency for a name without a workflow is warned of, and one for a late layer is not", function*(stage) {
-  const late = Layer.unwrapEffect(Effect.as(Effect.sleep(5_000), renders))
+  const late = Layer.unwrap(Effect.as(Effect.sleep(5_000), renders))
   yield* stage.start("a", hostOf(late, { concurrency: { Job: 2, Jbo: 2 } }))
   yield* Effect.sleep(60_000)
   expect(stage.logged(/./)).toEqual([expect.stringMatching(/concurrency for "Jbo", but this host has no workflow/)])

@@ -1,5 +1,5 @@
 /** Hosts crash repeatedly: healthy work resumes together, and only the work that kills its process is given up. */
-import { Effect, Queue } from "effect"
+import { Effect, Latch, Queue } from "effect"
 import { expect } from "vitest"
 import { range, together } from "../stage.js"
 import { forEachKind } from "./kinds.js"
@@ -20,13 +20,13 @@ for (const [when, millis, maxDeaths] of [["at once", 0, 6], ["after seconds", 3_
   forEachKind(`only the work that kills its process ${when} is given up`, function*({ host, kind }) {
     const ids = range(20).map(String)
     const kills = yield* Queue.unbounded()
-    const provider = yield* Effect.makeLatch()
+    const provider = yield* Latch.make()
     const finished = new Set()
     let deaths = 0
-    const kill = Effect.suspend(() => Effect.zipRight(Queue.offer(kills, ++deaths), Effect.never))
+    const kill = Effect.suspend(() => Effect.andThen(Queue.offer(kills, ++deaths), Effect.never))
     const finish = (id) => Effect.map(provider.await, () => void finished.add(id))
     const a = yield* host("a", (id) => id === "bad" ? Effect.delay(kill, millis) : finish(id), settings)
-    yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(kills), a.restart())))
+    yield* Effect.forkChild(Effect.forever(Effect.andThen(Queue.take(kills), a.restart())))
 
     yield* a.run(together(ids, kind.begin))
     yield* Effect.exit(Effect.delay(a.run(kind.begin("bad")), 100))

@@ -1,7 +1,7 @@
 /** An item that a queue has given up is a dead letter, unless a workflow gets its failure. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
-import { DurableQueue } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import { DurableQueue } from "effect/workflow"
 import { DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { expect } from "vitest"
@@ -21,7 +21,7 @@ story("given-up items are counted by their queue and cause, and listed with thei
   const a = yield* host("a", [], queues())
   yield* a.run(Effect.all([giveUp("ann"), giveUp("bob"), giveUp("eve", "faxes")]))
   const report = a.run(Effect.flatMap(operator, (one) => one.report()))
-  const { causes } = yield* Effect.zipRight(report, Effect.delay(report, 1_000))
+  const { causes } = yield* Effect.andThen(report, Effect.delay(report, 1_000))
   expect(causes.groups.map(({ cause, count }) => [count, cause])).toEqual([
     [2, `the queue "mails" gave an item up: the provider is down`],
     [1, `the queue "faxes" gave an item up: the provider is down`]

@@ -1,7 +1,7 @@
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
-import * as RateLimiter from "@effect/experimental/RateLimiter"
 import { expect } from "@effect/vitest"
 import { Effect, Schema } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import * as RateLimiter from "effect/persistence/RateLimiter"
 import { DurableActors } from "synod"
 import { dueRow } from "synod/cli/internal/actors/dueRow"
 import * as ActorQueues from "synod/durable/ActorQueues"
@@ -17,7 +17,7 @@ const withoutEngine = DurableActors.layer([ActorQueues.store(), ActorRateLimits.
 
 story("the reminders of queues and rate limits cannot be discarded", function*({ start }) {
   const a = yield* start("a", withoutEngine)
-  yield* a.run(Effect.zipRight(offer("x"), take))
+  yield* a.run(Effect.andThen(offer("x"), take))
   yield* a.run(Effect.flatMap(RateLimiter.RateLimiter, (one) => one.consume({ key: "k", limit: 1, window: 1_000 })))
 
   for (
@@ -27,7 +27,7 @@ story("the reminders of queues and rate limits cannot be discarded", function*({
     ]
   ) {
     const [{ key }] = (yield* operatorAt(a).describe({ type, id })).reminders.items
-    expect(yield* a.run(Effect.merge(DurableActors.discard(key)))).toMatchObject({
+    expect(yield* a.run(Effect.catch(DurableActors.discard(key), Effect.succeed))).toMatchObject({
       detail: expect.stringMatching(advice)
     })
   }

@@ -1,6 +1,6 @@
 import { expect } from "@effect/vitest"
-import { DurableQueue } from "@effect/workflow"
 import { Clock, Effect, Fiber, Layer, Schema } from "effect"
+import { DurableQueue } from "effect/workflow"
 import { DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -31,7 +31,7 @@ for (const inTurns of [false, true]) {
       yield* beginAll(a, kind, ids("slow", 4))
       yield* Effect.sleep(1_000)
       const b = yield* host("b", slow, settings)
-      const stop = yield* Effect.fork(Effect.delay(a.stop, 1_000))
+      const stop = yield* Effect.forkChild(Effect.delay(a.stop, 1_000))
       yield* Effect.sleep(2_000)
       for (const [label, other] of Object.entries(kinds)) yield* beginAll(b, other, ids(label, 8))
       yield* Effect.sleep(1_000)
@@ -110,9 +110,9 @@ forEachKind(
 
 forEachKind("a host does not take its actors back while a slow finalizer delays its stop", function*(stage) {
   const { host, kind, started } = stage
-  const server = Layer.scopedDiscard(Effect.addFinalizer(() => Effect.sleep(20_000)))
+  const server = Layer.effectDiscard(Effect.addFinalizer(() => Effect.sleep(20_000)))
   const [a, b] = yield* Effect.all([host("a", slow, { beside: server, handoverTimeout: 30_000 }), host("b")])
-  const stop = yield* Effect.fork(Effect.delay(a.stop, 2_000))
+  const stop = yield* Effect.forkChild(Effect.delay(a.stop, 2_000))
   yield* Effect.delay(beginAll(b, kind, ids("x", 12)), 12_000)
   yield* Effect.sleep(3_000)
   expect(started.filter((one) => one.endsWith("at b"))).toHaveLength(12)
@@ -129,7 +129,7 @@ const actors = [ActorQueues.store()]
 
 story("a stop waits for each worker of a layer", function*({ host, log }) {
   const work = () => Effect.map(Effect.sleep(5_000), () => void log.push("done"))
-  const workers = Layer.scopedDiscard(Effect.gen(function*() {
+  const workers = Layer.effectDiscard(Effect.gen(function*() {
     yield* Effect.forkScoped(DurableQueue.makeWorker(Mails, work))
     yield* Effect.sleep(10)
     yield* Effect.forkScoped(DurableQueue.makeWorker(Prints, work))
@@ -142,7 +142,7 @@ story("a stop waits for each worker of a layer", function*({ host, log }) {
 
 story("a worker that stops gives its item back only when the work has ended", function*({ host, log }) {
   const note = (text) => Effect.sync(() => void log.push(text))
-  const work = Effect.onInterrupt(Effect.zipRight(note("begin"), Effect.never), () => Effect.delay(note("end"), 500))
+  const work = Effect.onInterrupt(Effect.andThen(note("begin"), Effect.never), () => Effect.delay(note("end"), 500))
   const layers = [printing, DurableQueue.worker(Prints, () => work)]
   const a = yield* host("a", layers, { actors })
   yield* a.run(start())

@@ -9,12 +9,12 @@ import { forEachKind } from "./kinds.js"
 
 const ids = range(12).map(String)
 const lasting = (millis) => () => Effect.sleep(millis)
-const beginAll = (node, kind) => Effect.zipRight(node.run(together(ids, kind.begin)), Effect.sleep(1_000))
+const beginAll = (node, kind) => Effect.andThen(node.run(together(ids, kind.begin)), Effect.sleep(1_000))
 const allDone = (node, kind) => Effect.map(node.run(together(ids, kind.isDone)), (each) => each.every(Boolean))
 /** Says whether an effect ends within this much virtual time. It goes on if not. */
 const endsWithin = (effect, millis) =>
   Effect.flatMap(
-    Effect.fork(effect),
+    Effect.forkChild(effect),
     (fiber) => Effect.race(Effect.as(Fiber.await(fiber), true), Effect.as(Effect.sleep(millis), false))
   )
 
@@ -70,7 +70,7 @@ forEachKind("work that has moved ends through kills, stops and cuts", function*(
 forEachKind("a stop gives work 20 seconds, also if that has moved before", function*(stage) {
   const { interrupted, logged, started } = stage
   const { a } = yield* joined(stage, () => Effect.never)
-  const stop = yield* Effect.fork(a.stop)
+  const stop = yield* Effect.forkChild(a.stop)
   yield* Effect.sleep(19_000)
   expect(interrupted).toEqual([])
   expect(yield* endsWithin(Fiber.join(stop), 2_500)).toBe(true)
@@ -109,7 +109,7 @@ forEachKind("kills during the wait of a stop lose nothing, and the quarantine su
   const a = yield* host("a", () => isSlow ? Effect.never : Effect.void, { handoverTimeout: 20_000 })
   yield* beginAll(a, kind)
   for (const round of range(4)) {
-    yield* Effect.fork(a.stop)
+    yield* Effect.forkChild(a.stop)
     yield* Effect.delay(a.kill, 1_000)
     isSlow = round < 3
     yield* a.restart()

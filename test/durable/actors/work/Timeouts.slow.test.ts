@@ -1,6 +1,6 @@
 /** A worker that the program interrupts is no part of a stop. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { Effect, Schema } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { expect } from "vitest"

@@ -1,6 +1,6 @@
 /** How the workers of a queue stop: with their program, or while it goes on. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
 import { Effect, Exit, Fiber, Layer, Schema, Scope } from "effect"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { expect } from "vitest"
@@ -22,7 +22,7 @@ const office = ({ start }) => {
     start(
       name,
       Layer.provideMerge(
-        Layer.scopedDiscard(workers),
+        Layer.effectDiscard(workers),
         DurableActors.layer([Shop, ActorQueues.store({ lease: 1_500 })], { handoverTimeout: 6_000 })
       )
     )
@@ -37,7 +37,7 @@ const forms = {
   "with a fiber for each item": (f) =>
     Effect.flatMap(
       mails,
-      ({ take }) => thrice(Effect.forkScoped(loop(Effect.flatMap(Effect.fork(take(f)), Fiber.join))))
+      ({ take }) => thrice(Effect.forkScoped(loop(Effect.flatMap(Effect.forkChild(take(f)), Fiber.join))))
     ),
   "that make their queue in a Scope of their own": (f) => thrice(Effect.forkScoped(Effect.scoped(worker(mails, f)))),
   "that make their queue for each item": (f) =>
@@ -62,12 +62,12 @@ Object.entries(forms).forEach(([name, form], index) => {
 const switches = {
   "closing its Scope": (run) =>
     Effect.map(
-      Effect.tap(Scope.make(), (scope) => Scope.extend(Effect.forkScoped(run), scope)),
+      Effect.tap(Scope.make(), (scope) => Scope.provide(Effect.forkScoped(run), scope)),
       (scope) => Scope.close(scope, Exit.void)
     ),
-  "interrupting its fiber": (run) => Effect.map(Effect.forkDaemon(run), Fiber.interrupt),
+  "interrupting its fiber": (run) => Effect.map(Effect.forkDetach(run), Fiber.interrupt),
   "ending its layer": (run) =>
-    Effect.map(Effect.forkDaemon(Layer.launch(Layer.scopedDiscard(Effect.forkScoped(run)))), Fiber.interrupt)
+    Effect.map(Effect.forkDetach(Layer.launch(Layer.effectDiscard(Effect.forkScoped(run)))), Fiber.interrupt)
 }
 
 for (const [name, begin] of Object.entries(switches)) {
@@ -78,12 +78,12 @@ for (const [name, begin] of Object.entries(switches)) {
     const pair = Effect.all([worker(videos, send), worker(videos, send)], { concurrency: 2 })
     const switchOff = yield* a.run(begin(pair))
     yield* a.run(offer(videos, "first"))
-    const stop = yield* Effect.fork(Effect.delay(a.run(switchOff), 500))
-    yield* Effect.delay(a.run(Effect.forkDaemon(worker(videos, (id) => send(`${id} elsewhere`)))), 1_000)
+    const stop = yield* Effect.forkChild(Effect.delay(a.run(switchOff), 500))
+    yield* Effect.delay(a.run(Effect.forkDetach(worker(videos, (id) => send(`${id} elsewhere`)))), 1_000)
     yield* Effect.delay(a.run(Effect.all([offer(videos, "second"), offer(mails, "mail"), charge])), 100)
     yield* Effect.sleep(500)
     expect(started.toSorted()).toEqual(["first", "job", "mail", "second elsewhere"])
-    yield* Effect.zipRight(Fiber.join(stop), Effect.sleep(60_000))
+    yield* Effect.andThen(Fiber.join(stop), Effect.sleep(60_000))
     expect(started).toHaveLength(4)
   })
 
@@ -92,8 +92,8 @@ for (const [name, begin] of Object.entries(switches)) {
     const a = yield* host("a")
     const switchOff = yield* a.run(begin(worker(videos, () => Effect.never)))
     yield* a.run(offer(videos, "first"))
-    yield* Effect.fork(Effect.delay(a.run(switchOff), 500))
-    yield* Effect.delay(a.run(Effect.forkDaemon(worker(videos, send))), 1_000)
+    yield* Effect.forkChild(Effect.delay(a.run(switchOff), 500))
+    yield* Effect.delay(a.run(Effect.forkDetach(worker(videos, send))), 1_000)
     yield* Effect.sleep(6_000)
     expect(started).toEqual(["first"])
   })
@@ -101,7 +101,7 @@ for (const [name, begin] of Object.entries(switches)) {
 
 story("a fiber that the work has forked outlasts its item", function*(stage) {
   const { host, started } = office(stage)
-  const later = (id) => Effect.fork(Effect.delay(Effect.sync(() => started.push(id)), 5_000))
+  const later = (id) => Effect.forkChild(Effect.delay(Effect.sync(() => started.push(id)), 5_000))
   const a = yield* host("a", Effect.forkScoped(worker(mails, later)))
   yield* a.run(offer(mails, "first"))
   yield* Effect.sleep(6_000)

@@ -1,7 +1,7 @@
 /** A host with each kind of background work. It begins the tasks that its parent names, and reports their progress. */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Activity, DurableQueue, Workflow } from "@effect/workflow"
 import { Effect, Layer, Schema } from "effect"
+import { Activity, DurableQueue, Workflow } from "effect/workflow"
 import { on } from "node:events"
 import process from "node:process"
 import { Actor, ActorNode, DurableActor, DurableActors } from "synod/durable"
@@ -29,9 +29,9 @@ const OwnerLive = Owner.on((self) => ({
 
 const fields = { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id }
 const Tasks = DurableQueue.make({ name: "Tasks", ...fields })
-const Acts = Workflow.make({ name: "Acts", ...fields })
-const Undoes = Workflow.make({ name: "Undoes", ...fields, error: Schema.String })
-const Hands = Workflow.make({ name: "Hands", ...fields })
+const Acts = Workflow.make("Acts", { ...fields })
+const Undoes = Workflow.make("Undoes", { ...fields, error: Schema.String })
+const Hands = Workflow.make("Hands", { ...fields })
 
 const activity = (id) => Activity.make({ name: "task", execute: work(id) })
 const undo = (id) =>
@@ -62,7 +62,7 @@ const program = Effect.gen(function*() {
     const { value: [{ id, kind }] } = yield* Effect.promise(() => orders.next())
     yield* Effect.forkScoped(Effect.matchCauseEffect(begin[kind](id), {
       onSuccess: () => report("accepted", id),
-      onFailure: (cause) => Effect.zipRight(Effect.logError(cause), report("refused", id))
+      onFailure: (cause) => Effect.andThen(Effect.logError(cause), report("refused", id))
     }))
   }
 })

@@ -1,6 +1,6 @@
 /** The kinds of background work, behind one interface, so that each rule is tested for all of them. */
-import { Activity, DurableQueue, Workflow } from "@effect/workflow"
 import { Effect, Layer, Schema, Stream } from "effect"
+import { Activity, DurableQueue, Workflow } from "effect/workflow"
 import { Actor, DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -32,7 +32,7 @@ const ofJob = (isStream) => ({
 })
 
 const ofWorkflow = (name, bodyOf) => {
-  const workflow = Workflow.make({ name, ...fields, error: Schema.String })
+  const workflow = Workflow.make(name, { ...fields, error: Schema.String })
   const hasEnded = ({ status }) => status === "succeeded" || status === "failed"
   return {
     layer: (work) => workflow.toLayer(({ id }) => bodyOf(id, work)),
@@ -54,7 +54,7 @@ export const kinds = {
   stream: ofJob(true),
   activity: ofWorkflow("Acts", (id, work) => activity(work(id))),
   compensation: ofWorkflow("Undoes", (id, work) =>
-    Effect.zipRight(
+    Effect.andThen(
       Workflow.withCompensation(Activity.make({ name: "first", execute: Effect.void }), () => activity(work(id))),
       Effect.fail("declined")
     )),
@@ -72,9 +72,9 @@ const layerOf = (
 ) => {
   const withService = (layerFor) => {
     let isOpen = true
-    const service = Layer.scopedDiscard(Effect.addFinalizer(() => Effect.sync(() => void (isOpen = false))))
+    const service = Layer.effectDiscard(Effect.addFinalizer(() => Effect.sync(() => void (isOpen = false))))
     const check = Effect.suspend(() => isOpen ? Effect.void : Effect.die("the service has closed"))
-    return Layer.provide(layerFor((id) => Effect.zipRight(Effect.suspend(() => work(id)), check)), service)
+    return Layer.provide(layerFor((id) => Effect.andThen(Effect.suspend(() => work(id)), check)), service)
   }
   const node = withService((task) => {
     const owner = Owner.on((self) => ({

@@ -20,7 +20,7 @@ const pair = Effect.gen(function*() {
 })
 
 describe("bulkNetwork", () => {
-  it.scoped("an endpoint learns that another process has displaced its node", () =>
+  it.effect("an endpoint learns that another process has displaced its node", () =>
     Effect.gen(function*() {
       const network = yield* Network.Network
       const told: Array<string> = []
@@ -33,7 +33,7 @@ describe("bulkNetwork", () => {
       assert.deepStrictEqual(told, ["a twin"])
     }).pipe(Effect.provide(Network.layerMemory())))
 
-  it.scopedLive("messages of any size arrive in the order in which they were sent", () =>
+  it.live("messages of any size arrive in the order in which they were sent", () =>
     Effect.gen(function*() {
       const { got, send } = yield* pair
       const lengths = [1, 2, 3_000_000, 3, 100_000, 4, 5]
@@ -44,7 +44,7 @@ describe("bulkNetwork", () => {
       assert.deepStrictEqual(got, [...lengths, 6])
     }).pipe(Effect.provide(Network.layerMemory())))
 
-  it.scopedLive("a paused endpoint receives nothing until it resumes, and then all messages in order", () =>
+  it.live("a paused endpoint receives nothing until it resumes, and then all messages in order", () =>
     Effect.gen(function*() {
       const { got, receiver, send } = yield* pair
       receiver.pause()

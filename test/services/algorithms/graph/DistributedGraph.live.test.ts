@@ -2,7 +2,6 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
@@ -34,10 +33,10 @@ const programs: Library = {
 
 const widest = valuesOf(joined(run([vertexProgram(cut(graph, 1)[0]!, programs["widest"]!({ source: 0 }))])))
 
-const start = (ground: Effect.Effect.Success<Grounds>[Name], node: Name, options: Partial<Options> = {}) =>
+const start = (ground: Effect.Success<Grounds>[Name], node: Name, options: Partial<Options> = {}) =>
   Effect.provide(DistributedGraph.make({ node, nodes: names, graph, programs, ...options }), ground)
 
-const cluster = (grounds: Effect.Effect.Success<Grounds>, options: Partial<Options> = {}) =>
+const cluster = (grounds: Effect.Success<Grounds>, options: Partial<Options> = {}) =>
   Effect.forEach(names, (name) => start(grounds[name], name, options))
 
 const expected = (name: string, parameters = {}) => valuesOf(compute(graph, name, parameters, 1))
@@ -60,7 +59,7 @@ const all = (node: DistributedGraph.DistributedGraphService) =>
 const faults = { loss: 0.05, duplication: 0.05, reordering: { probability: 0.1 } }
 
 describe("a graph in parts", () => {
-  it.scoped("law: each node gives the answer of a single machine, with any faults of the network", () =>
+  it.effect("law: each node gives the answer of a single machine, with any faults of the network", () =>
     going(
       Effect.gen(function*() {
         const grounds = yield* memoryGrounds({ choice: Choices.random(1) }, undefined, { serialise: true })
@@ -73,7 +72,7 @@ describe("a graph in parts", () => {
       200
     ))
 
-  it.scoped("law: a job survives the crash of any node, with checkpoints and without", () =>
+  it.effect("law: a job survives the crash of any node, with checkpoints and without", () =>
     quiet(going(
       Effect.gen(function*() {
         for (const checkpointEvery of [undefined, 2]) {
@@ -94,14 +93,14 @@ describe("a graph in parts", () => {
       200
     )))
 
-  it.scoped("a job fails with the name of a node that never answers, and a later job succeeds when the node is up", () =>
+  it.effect("a job fails with the name of a node that never answers, and a later job succeeds when the node is up", () =>
     quiet(going(
       Effect.gen(function*() {
         const grounds = yield* memoryGrounds()
         const [a, b] = yield* Effect.all([start(grounds.a, "a", { patience: "5 seconds" }), start(grounds.b, "b")])
         const error = yield* Effect.flip(a.components())
         expect(error.message).toBe("c did not answer for 5000 ms")
-        const waiting = yield* Effect.fork(b.pageRank())
+        const waiting = yield* Effect.forkChild(b.pageRank())
         yield* Effect.sleep("1 second")
         yield* Fiber.interrupt(waiting) // an interrupted caller cancels the job
         yield* start(grounds.c, "c")
@@ -110,7 +109,7 @@ describe("a graph in parts", () => {
       500
     )))
 
-  it.scoped("refuses unknown vertices and programs", () =>
+  it.effect("refuses unknown vertices and programs", () =>
     going(Effect.gen(function*() {
       const [a] = yield* cluster(yield* memoryGrounds())
       expect(yield* Effect.flip(a!.breadthFirstSearch(-1))).toEqual(new DistributedGraph.UnknownVertex({ vertex: -1 }))
@@ -126,13 +125,13 @@ describe("a graph in parts", () => {
 })
 
 describe("a graph in parts over TCP, with files", () => {
-  it.scopedLive("answers, also after the node that has the job was restarted from its files", () =>
+  it.live("answers, also after the node that has the job was restarted from its files", () =>
     quiet(Effect.gen(function*() {
       const grounds = yield* tcpGrounds(fileLayer)
       yield* start(grounds.b, "b")
       yield* start(grounds.c, "c")
-      const first = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
-      yield* all(yield* Scope.extend(start(grounds.a, "a", { checkpointEvery: 2 }), first))
+      const first = yield* Scope.fork(yield* Effect.scope, "sequential")
+      yield* all(yield* Scope.provide(start(grounds.a, "a", { checkpointEvery: 2 }), first))
       yield* Scope.close(first, Exit.void)
       yield* all(yield* start(grounds.a, "a", { checkpointEvery: 2 }))
     })))

@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as Chunk from "effect/Chunk"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -27,8 +27,8 @@ const nodes = ["a", "b", "c", "d"]
 /** Starts nodes in this process, each in its own Scope. The first node gets the job. */
 const start = (count: number, options: Pick<Options, "datasets"> & Partial<Options>) =>
   Effect.gen(function*() {
-    const lives: Array<Scope.CloseableScope> = []
-    const sorts: Array<Context.Tag.Service<typeof DistributedSort>> = []
+    const lives: Array<Scope.Closeable> = []
+    const sorts: Array<Context.Service.Shape<typeof DistributedSort>> = []
     for (const node of nodes.slice(0, count)) {
       const life = yield* Scope.make()
       yield* Effect.addFinalizer((exit) => Scope.close(life, exit))
@@ -39,7 +39,7 @@ const start = (count: number, options: Pick<Options, "datasets"> & Partial<Optio
         patience: 2_000,
         ...options
       })
-      const context = yield* Scope.extend(Layer.build(layer), life)
+      const context = yield* Scope.provide(Layer.build(layer), life)
       lives.push(life)
       sorts.push(Context.get(context, DistributedSort))
     }
@@ -51,7 +51,7 @@ const over = Effect.provide(Network.layerMemory())
 describe("DistributedSort", () => {
   for (const count of [1, ...inSoak(2), 3]) {
     for (const algorithm of ["sample", "merge"] as const) {
-      it.scopedLive(`${algorithm} over ${count} nodes sorts the input`, () =>
+      it.live(`${algorithm} over ${count} nodes sorts the input`, () =>
         Effect.gen(function*() {
           const datasets = Datasets.memory([["in", bytesOf(doubles)]])
           const { sort } = yield* start(count, { datasets })
@@ -63,7 +63,7 @@ describe("DistributedSort", () => {
     }
   }
 
-  it.scopedLive("sorts datasets that are empty or small, or have only equal elements", () =>
+  it.live("sorts datasets that are empty or small, or have only equal elements", () =>
     Effect.gen(function*() {
       const inputs = [[], [3], [2, 1], Array.from({ length: 3_000 }, () => 5)]
       const datasets = Datasets.memory(inputs.map((input, i) => [`${i}`, bytesOf(Float64Array.from(input))]))
@@ -76,20 +76,20 @@ describe("DistributedSort", () => {
       }
     }).pipe(over))
 
-  it.scopedLive("a node that crashes in the middle is replaced", () =>
+  it.live("a node that crashes in the middle is replaced", () =>
     Effect.gen(function*() {
       const memory = Datasets.memory([["in", bytesOf(doubles)]])
-      const reached = yield* Effect.makeLatch(false)
+      const reached = yield* Latch.make(false)
       // b is stopped while it reads its split
       const datasets: Datasets.Datasets = {
         ...memory,
         read: (name, at, length) =>
           length > 1_000 && at > 0
-            ? Effect.zipRight(reached.open, memory.read(name, at, length))
+            ? Effect.andThen(reached.open, memory.read(name, at, length))
             : memory.read(name, at, length)
       }
       const { lives, sort } = yield* start(3, { datasets, patience: 25 })
-      const job = yield* Effect.fork(sort.run({ kind: "float64", input: "in", output: "out" }))
+      const job = yield* Effect.forkChild(sort.run({ kind: "float64", input: "in", output: "out" }))
       yield* reached.await
       yield* Scope.close(lives[1]!, Exit.void)
       const { attempts, counts } = yield* Fiber.join(job)
@@ -98,7 +98,7 @@ describe("DistributedSort", () => {
       assert.deepStrictEqual(yield* memory.read("out", 0, sorted.length), sorted)
     }).pipe(over))
 
-  it.scopedLive("data that do not fit into memory are sorted in files, and equal records keep their order", () =>
+  it.live("data that do not fit into memory are sorted in files, and equal records keep their order", () =>
     Effect.gen(function*() {
       const records = new Uint8Array(3_000 * 100)
       for (let i = 0; i < 3_000; i++) {
@@ -117,7 +117,7 @@ describe("DistributedSort", () => {
       assert.strictEqual(new Set(places).size, 3_000)
     }).pipe(over))
 
-  it.scopedLive("a failed job reports the reason, and leaves no output", () =>
+  it.live("a failed job reports the reason, and leaves no output", () =>
     Effect.gen(function*() {
       const datasets = Datasets.memory([["odd", new Uint8Array(12)], ["in", bytesOf(doubles)]])
       let written = "in"
@@ -134,7 +134,7 @@ describe("DistributedSort", () => {
       assert.strictEqual((yield* Effect.flip(datasets.size(written))).code, "ENOENT")
     }).pipe(over))
 
-  it.scopedLive("datasets that throw fail the job", () =>
+  it.live("datasets that throw fail the job", () =>
     Effect.gen(function*() {
       const datasets = Datasets.memory([["in", bytesOf(doubles)]])
       const thrown = Effect.sync(() => {
@@ -145,7 +145,7 @@ describe("DistributedSort", () => {
       assert.include(failure.message, "a driver broke")
     }).pipe(over))
 
-  it.scopedLive("memory for too few elements is refused before anything is written", () =>
+  it.live("memory for too few elements is refused before anything is written", () =>
     Effect.gen(function*() {
       const datasets = Datasets.memory([["in", new Uint8Array(8 * 4_000)]])
       const { sort } = yield* start(2, {
@@ -156,15 +156,15 @@ describe("DistributedSort", () => {
       assert.include(failure.message, "1 bytes of memory are too few for 32000 bytes on 2 nodes")
     }).pipe(over))
 
-  it.scopedLive("a stream is sorted", () =>
+  it.live("a stream is sorted", () =>
     Effect.gen(function*() {
       const { sort } = yield* start(2, { datasets: Datasets.memory() })
       const chunks = Array.from({ length: 100 }, (_, i) => bytesOf(doubles).subarray(i * 1_600, (i + 1) * 1_600))
       const out = yield* Stream.runCollect(sort.stream("float64", Stream.fromIterable(chunks)))
-      assert.deepStrictEqual(new Uint8Array(Buffer.concat([...Chunk.toReadonlyArray(out)])), sorted)
+      assert.deepStrictEqual(new Uint8Array(Buffer.concat([...out])), sorted)
     }).pipe(over))
 
-  it.scopedLive("two programs whose nodes have the same name may sort streams in one folder", () =>
+  it.live("two programs whose nodes have the same name may sort streams in one folder", () =>
     Effect.gen(function*() {
       const datasets = Datasets.memory()
       const sums = yield* Effect.forEach([1, 2], (factor) =>
@@ -172,7 +172,7 @@ describe("DistributedSort", () => {
           const { sort } = yield* start(1, { datasets })
           const input = doubles.filter((value) => value > 0).map((value) => value * factor)
           const out = yield* Stream.runCollect(sort.stream("float64", Stream.make(bytesOf(input))))
-          return [new Uint8Array(Buffer.concat([...Chunk.toReadonlyArray(out)])), bytesOf(input.slice().sort())]
+          return [new Uint8Array(Buffer.concat([...out])), bytesOf(input.slice().sort())]
         }).pipe(over), { concurrency: 2 })
       for (const [found, expected] of sums) assert.deepStrictEqual(found, expected)
     }))

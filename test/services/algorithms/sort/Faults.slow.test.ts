@@ -44,7 +44,7 @@ it.sim(
   Effect.gen(function*() {
     const { a, b, c, cluster, sort } = yield* start()
     yield* cluster.cut([b, c], a, { oneWay: true })
-    yield* Effect.fork(Effect.ignore(sort(100)))
+    yield* Effect.forkChild(Effect.ignore(sort(100)))
     yield* Effect.sleep(100)
     yield* a.restart()
     yield* cluster.heal
@@ -58,7 +58,7 @@ it.sim(
   Effect.gen(function*() {
     const { b, c, cluster, sort } = yield* start()
     yield* cluster.cut(b, c)
-    const job = yield* Effect.fork(sort(100))
+    const job = yield* Effect.forkChild(sort(100))
     yield* Effect.sleep("15 seconds")
     yield* cluster.heal
     expect(yield* Fiber.join(job)).toBeGreaterThan(1)
@@ -71,7 +71,7 @@ it.sim(
   Effect.gen(function*() {
     const { b, c, cluster, sort } = yield* start()
     yield* cluster.cut(c, b, { oneWay: true })
-    const job = yield* Effect.fork(sort(100))
+    const job = yield* Effect.forkChild(sort(100))
     yield* Effect.sleep("1 second")
     yield* c.kill
     expect(yield* Fiber.join(job)).toBeGreaterThan(1)
@@ -139,7 +139,7 @@ it.sim(
         )
       ))
     const sort = (input: string) => a!.run(DistributedSort.run({ kind: "float64", input, output: "out" }))
-    yield* Effect.fork(Effect.ignore(sort("1000")))
+    yield* Effect.forkChild(Effect.ignore(sort("1000")))
     yield* Effect.sleep(100)
     yield* a!.stop
     yield* a!.restart()

@@ -26,19 +26,20 @@ const shuffledAfter = (steps: number) =>
   Effect.gen(function*() {
     let left = Infinity
     const shouldYield = () => left-- === 0 && 1
-    const scheduler = new Proxy(Scheduler.defaultScheduler, {
+    const scheduler = new Proxy(Scheduler.Scheduler.defaultValue(), {
       get: (usual, key): unknown => key === "shouldYield" ? shouldYield : Reflect.get(usual, key)
     })
     const results = yield* Queue.unbounded<string>()
-    const handle = yield* Effect.withScheduler(
+    const handle = yield* Effect.provideService(
       Tasks.make({
         node,
         datasets: Datasets.memory([["in", new Uint8Array(Float64Array.of(2, 1).buffer)]]),
         folder: "unused",
         memory: 2_048,
         patience: 1_000,
-        tell: ({ result }) => void Queue.unsafeOffer(results, result._tag)
+        tell: ({ result }) => void Queue.offerUnsafe(results, result._tag)
       }),
+      Scheduler.Scheduler,
       scheduler
     )
     handle(wanted(1, { _tag: "Sample" }))

@@ -1,7 +1,7 @@
 /** Batches of commands in the log. */
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
 import * as Schema from "effect/Schema"
+import * as FastCheck from "fast-check"
 import * as Codec from "synod/network/Codec"
 import { Reader, Writer } from "synod/network/Codec"
 import type { Command } from "synod/protocols/key-value/KeyValue"

@@ -51,7 +51,7 @@ it.sim(
     const transfer = Effect.flatMap(replica, (own) => own.transferLeadership({ to: NodeId.make("nobody") }))
     expect(yield* Effect.flip(asked.run(transfer))).toMatchObject({ _tag: "AdministrationRefused" })
     yield* cluster.setLinks(asked, leader, { loss: 1 }, { oneWay: true })
-    const call = yield* Effect.fork(Effect.flip(asked.run(transfer)))
+    const call = yield* Effect.forkChild(Effect.flip(asked.run(transfer)))
     yield* Effect.delay(cluster.heal, 100)
     expect((yield* Fiber.join(call))._tag).toBe("OutcomeUnknown")
   })

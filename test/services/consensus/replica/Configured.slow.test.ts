@@ -1,8 +1,8 @@
 /** Layers that take their options from Effect's `Config`. */
-import { FetchHttpClient } from "@effect/platform"
 import { PgClient } from "@effect/sql-pg"
 import { expect, it } from "@effect/vitest"
-import { Config, ConfigError, ConfigProvider, Duration, Effect, Layer, Option, Stream } from "effect"
+import { Config, ConfigProvider, Duration, Effect, Layer, Option, Stream } from "effect"
+import { FetchHttpClient } from "effect/http"
 import * as ActorMetrics from "synod/actor/ActorMetrics"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import { make as nodeId } from "synod/core/NodeId"
@@ -27,12 +27,19 @@ import * as Raft from "synod/services/Raft"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
+import * as OldConfig from "../../../old/Config.js"
+import * as OldConfigError from "../../../old/ConfigError.js"
 import { going } from "../../../virtualTime.js"
 import { refusedStorages } from "./clusterStorages.js"
 
-const options = { node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") }
+const options = { node: Config.String("NODE"), nodes: OldConfig.array(Config.String(), "NODES") }
 const environment = (node: string) =>
-  Effect.withConfigProvider(ConfigProvider.fromMap(new Map([["NODE", node], ["NODES", "a"], ["DATA", ""]])))
+  Effect.provideService(
+    ConfigProvider.ConfigProvider,
+    ConfigProvider.fromEnvRecord(Object.fromEntries(new Map([["NODE", node], ["NODES", "a"], ["DATA", ""]])), {
+      preserveEmptyStrings: true
+    })
+  )
 
 it.effect.each(
   [["Raft", Raft.layerConfig(options)], ["Multi-Paxos", MultiPaxos.layerConfig(options)]] as const
@@ -79,84 +86,122 @@ const exclusions = {
   Maekawa: MutualExclusion.layerMaekawaConfig,
   "Suzuki and Kasami": MutualExclusion.layerSuzukiKasamiConfig
 }
-const log = LogConsensus.layerConfig({ node: options.node, cluster: Config.string("DATA") })
+const log = LogConsensus.layerConfig({ node: options.node, cluster: Config.String("DATA") })
 const refused: ReadonlyArray<
   readonly [name: string, reason: string, layer: Layer.Layer<never, unknown, Network.Network | Storage.Storage>]
 > = [
-  ["Raft", stranger, Layer.discard(Raft.layerConfig(options))],
-  ["Multi-Paxos", stranger, Layer.discard(MultiPaxos.layerConfig(options))],
-  ["PBFT", stranger, Layer.discard(Pbft.layerConfig({ ...options, authentication }))],
-  ["a shared log", "the name of the cluster is empty", Layer.discard(Layer.provide(log, SharedLog.layerMemory()))],
+  ["Raft", stranger, Layer.flatMap(Raft.layerConfig(options), () => Layer.empty)],
+  ["Multi-Paxos", stranger, Layer.flatMap(MultiPaxos.layerConfig(options), () => Layer.empty)],
+  ["PBFT", stranger, Layer.flatMap(Pbft.layerConfig({ ...options, authentication }), () => Layer.empty)],
+  [
+    "a shared log",
+    "the name of the cluster is empty",
+    Layer.flatMap(Layer.provide(log, SharedLog.layerMemory()), () => Layer.empty)
+  ],
   [
     "atomic commit",
     stranger,
-    Layer.discard(TwoPhaseCommit.layerConfig({ ...options, participants: Config.succeed([]) }))
+    Layer.flatMap(TwoPhaseCommit.layerConfig({ ...options, participants: Config.succeed([]) }), () => Layer.empty)
   ],
-  ["an actor system", "invalid node id", Layer.discard(ActorSystem.layerConfig({ node: Config.string("DATA") }))],
-  ["local actors", "invalid node id", Layer.discard(ActorSystem.layerLocalConfig({ node: Config.string("DATA") }))],
-  ["a detector with a timeout", stranger, Layer.discard(FailureDetector.layerTimeoutConfig(options))],
-  ["an adaptive detector", stranger, Layer.discard(FailureDetector.layerAdaptiveConfig(options))],
-  ["a phi-accrual detector", stranger, Layer.discard(FailureDetector.layerPhiAccrualConfig(options))],
-  ["SWIM", stranger, Layer.discard(FailureDetector.layerSwimConfig(options))],
-  ...Object.entries(exclusions).map(([name, layer]) => [name, stranger, Layer.discard(layer(options))] as const),
+  [
+    "an actor system",
+    "invalid node id",
+    Layer.flatMap(ActorSystem.layerConfig({ node: Config.String("DATA") }), () => Layer.empty)
+  ],
+  [
+    "local actors",
+    "invalid node id",
+    Layer.flatMap(ActorSystem.layerLocalConfig({ node: Config.String("DATA") }), () => Layer.empty)
+  ],
+  [
+    "a detector with a timeout",
+    stranger,
+    Layer.flatMap(FailureDetector.layerTimeoutConfig(options), () => Layer.empty)
+  ],
+  ["an adaptive detector", stranger, Layer.flatMap(FailureDetector.layerAdaptiveConfig(options), () => Layer.empty)],
+  [
+    "a phi-accrual detector",
+    stranger,
+    Layer.flatMap(FailureDetector.layerPhiAccrualConfig(options), () => Layer.empty)
+  ],
+  ["SWIM", stranger, Layer.flatMap(FailureDetector.layerSwimConfig(options), () => Layer.empty)],
+  ...Object.entries(exclusions).map(([name, layer]) =>
+    [name, stranger, Layer.flatMap(layer(options), () => Layer.empty)] as const
+  ),
   [
     "a sort",
     stranger,
-    Layer.discard(DistributedSort.layerConfig({ ...options, datasets: Config.sync(Datasets.memory) }))
+    Layer.flatMap(
+      DistributedSort.layerConfig({ ...options, datasets: OldConfig.sync(Datasets.memory) }),
+      () => Layer.empty
+    )
   ],
   [
     "a graph",
     stranger,
-    Layer.discard(DistributedGraph.layerConfig({ ...options, graph: Config.sync(() => Generators.path(3)) }))
+    Layer.flatMap(
+      DistributedGraph.layerConfig({ ...options, graph: OldConfig.sync(() => Generators.path(3)) }),
+      () => Layer.empty
+    )
   ],
   [
     "atomic commit with a replicated log",
     stranger,
-    Layer.discard(Layer.provide(TwoPhaseCommit.layerReplicatedConfig({ ...options, participants }), consensus))
+    Layer.flatMap(
+      Layer.provide(TwoPhaseCommit.layerReplicatedConfig({ ...options, participants }), consensus),
+      () => Layer.empty
+    )
   ],
   [
     "Paxos Commit",
     "invalid f = 2",
-    Layer.discard(
+    Layer.flatMap(
       TwoPhaseCommit.layerPaxosCommitConfig({
         ...options,
         node: Config.succeed("a"),
         participants,
         f: Config.succeed(2)
-      })
+      }),
+      () => Layer.empty
     )
   ],
   ...refusedStorages,
   [
     "a network over PostgreSQL",
     "invalid node id",
-    Layer.discard(Layer.provide(
-      PostgresNetwork.layerConfig({
-        cluster: Config.succeed("shop"),
-        secret: Config.succeed("secret-0123456789abcdef"),
-        node: Config.succeed(""),
-        peers: options.nodes
-      }),
-      client
-    ))
+    Layer.flatMap(
+      Layer.provide(
+        PostgresNetwork.layerConfig({
+          cluster: Config.succeed("shop"),
+          secret: Config.succeed("secret-0123456789abcdef"),
+          node: Config.succeed(""),
+          peers: options.nodes
+        }),
+        client
+      ),
+      () => Layer.empty
+    )
   ],
   [
     "a log in PostgreSQL",
     "lease must be at least 100 ms",
-    Layer.discard(Layer.provide(PostgresLog.layerConfig({ lease }), client))
+    Layer.flatMap(Layer.provide(PostgresLog.layerConfig({ lease }), client), () => Layer.empty)
   ],
   [
     "a log in PostgreSQL with its own client",
     "lease must be at least 100 ms",
-    Layer.discard(PostgresLog.layerConnectConfig({}, { lease }))
+    Layer.flatMap(PostgresLog.layerConnectConfig({}, { lease }), () => Layer.empty)
   ],
   [
     "a log in etcd",
     "is not an HTTP address",
-    Layer.discard(Layer.provide(
-      EtcdLog.layerWithoutClientConfig({ endpoints: Config.succeed("etcd") }),
-      FetchHttpClient.layer
-    ))
+    Layer.flatMap(
+      Layer.provide(
+        EtcdLog.layerWithoutClientConfig({ endpoints: Config.succeed("etcd") }),
+        FetchHttpClient.layer
+      ),
+      () => Layer.empty
+    )
   ]
 ]
 
@@ -165,14 +210,14 @@ it.effect.each(refused)(
   ([, reason, layer]) =>
     Effect.gen(function*() {
       const error = yield* Effect.flip(Effect.scoped(Layer.build(layer)))
-      expect(ConfigError.isConfigError(error)).toBe(true)
+      expect(OldConfigError.isConfigError(error)).toBe(true)
       expect(String(error)).toContain(reason)
     }).pipe(Effect.provide([Network.layerMemory(), Storage.layerMemory]), environment("b"))
 )
 
 it.effect("locks take their options from the configuration", () =>
   Effect.gen(function*() {
-    const locks = DistributedLock.layerConfig({ lease: Config.duration("LEASE") })
+    const locks = DistributedLock.layerConfig({ lease: Config.Duration("LEASE") })
     const refused = yield* Effect.flip(Effect.scoped(Layer.build(locks)))
     expect(String(refused)).toContain("LEASE")
     yield* Effect.scoped(Layer.build(DistributedLock.layerConfig({}))) // all options have defaults
@@ -206,7 +251,7 @@ it.effect("commit, mutual exclusion and elections are used through their modules
 it.effect("actors take their options from the configuration", () =>
   Effect.gen(function*() {
     expect((yield* ActorSystem.ActorSystem).node).toBe("a")
-    const metrics = ActorMetrics.layerConfig(Config.duration("INTERVAL"))
+    const metrics = ActorMetrics.layerConfig(Config.Duration("INTERVAL"))
     expect(String(yield* Effect.flip(Effect.scoped(Layer.build(metrics))))).toContain("INTERVAL")
   }).pipe(
     Effect.provide(ActorSystem.layerConfig(options)),

@@ -123,19 +123,19 @@ const story = <E>(
 
 // one after the other: stories on virtual time need the whole processor, and those on real time would miss their
 // deadlines
-describe.sequential.each(algorithms)("KeyValue over %s: conformance", (_, algorithm) => {
+describe.each(algorithms)("KeyValue over %s: conformance", (_, algorithm) => {
   // a story ends after a number of operations, which takes long on a busy machine
   const timeout = 240_000
   for (const [name, ground, time] of groundsOf(algorithm)) {
     const law = `a linearizable history through a crash, a partition and a restart: ${name}`
     const run = (think: number) =>
       Effect.map(story(networked(algorithm, ground), think), (incarnations) => expect(incarnations).toBe(5))
-    if (time === "virtual") it.scoped(law, () => going(run(60), 25), timeout)
-    else it.scopedLive(law, () => quiet(run(8)), timeout)
+    if (time === "virtual") it.effect(law, () => going(run(60), 25), timeout)
+    else it.live(law, () => quiet(run(8)), timeout)
   }
 
   if (!isSoak && algorithm !== Raft.layer) return
-  it.scoped(
+  it.effect(
     "on a network with every fault the history is linearizable, and an operation that was Unavailable had no effect",
     () =>
       going(
@@ -189,7 +189,7 @@ describe.skipIf(!isInstalled)("KeyValue over a shared log in PostgreSQL: conform
   })
   afterAll(() => server?.stop())
 
-  it.scopedLive(
+  it.live(
     "a linearizable history through crashes of a node and of the server, a cut connection, a pause and a restart",
     () => {
       const disturb = Effect.gen(function*() {
@@ -208,7 +208,7 @@ describe.skipIf(!isInstalled)("KeyValue over a shared log in PostgreSQL: conform
 })
 
 describe.skipIf(!isEtcdInstalled).each(inSoak("etcd"))("KeyValue over a shared log in %s: conformance", () => {
-  it.scopedLive(
+  it.live(
     "a linearizable history through crashes of a node and of the server, a cut connection, a pause and a restart",
     () =>
       quiet(Effect.gen(function*() {

@@ -1,13 +1,14 @@
 /** Digests of states, by which replicas compare them. */
 import { describe, expect, it } from "@effect/vitest"
-import * as Arbitrary from "effect/Arbitrary"
-import * as FastCheck from "effect/FastCheck"
 import * as Hash from "effect/Hash"
 import * as HashMap from "effect/HashMap"
 import * as Schema from "effect/Schema"
+import * as FastCheck from "fast-check"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
 import { digestOf } from "synod/services/consensus/internal/replica/divergence/digest"
+import * as OldArbitrary from "../../../old/Arbitrary.js"
+import * as OldSchema from "../../../old/Schema.js"
 import { scaled } from "../../../scale.js"
 
 const drained = <A>(codec: Codec.Codec<A>, value: A): { readonly digest: string; readonly pauses: number } => {
@@ -21,29 +22,32 @@ const text = <A>(codec: Codec.Codec<A>, value: A): string => drained(codec, valu
 
 class Tree extends Schema.Class<Tree>("Tree")({
   label: Schema.String,
-  children: Schema.Array(Schema.suspend((): Schema.Schema<Tree, TreeEncoded> => Tree))
+  children: Schema.Array(Schema.suspend((): Schema.Codec<Tree, TreeEncoded> => Tree))
 }) {}
 interface TreeEncoded {
   readonly label: string
   readonly children: ReadonlyArray<TreeEncoded>
 }
 
-const { Array: List, Int, Literal, NullOr, Number, Option, Record, String, Struct, TaggedStruct, Tuple, Union } = Schema
-const schemas: { readonly [name: string]: Schema.Schema.AnyNoContext } = {
+const { Array: List, Int, NullOr, Number, Option, String, TaggedStruct } = Schema
+const schemas: { readonly [name: string]: Schema.Codec<unknown, unknown> } = {
   "a list": List(Int),
-  "a tuple": Tuple(Int, List(String)),
-  "a record": Record({ key: String, value: List(Int) }),
-  "a struct with more": Schema.Struct(
+  "a tuple": Schema.Tuple([Int, List(String)]),
+  "a record": Schema.Record(String, List(Int)),
+  "a struct with more": OldSchema.Struct(
     { fixed: Int, free: Schema.optional(List(Int)) },
     { key: String, value: Schema.Unknown }
   ),
-  "a map": Schema.ReadonlyMap({ key: String, value: Struct({ count: Int, tags: Schema.ReadonlySet(String) }) }),
+  "a map": Schema.ReadonlyMap(String, Schema.Struct({ count: Int, tags: Schema.ReadonlySet(String) })),
   "a union": NullOr(
-    Union(TaggedStruct("Open", { ids: List(Int) }), TaggedStruct("Closed", { why: Literal("a", "b") }))
+    Schema.Union([
+      TaggedStruct("Open", { ids: List(Int) }),
+      TaggedStruct("Closed", { why: Schema.Literals(["a", "b"]) })
+    ])
   ),
   "an option": Option(List(Number)),
   "a tree": Tree,
-  "a HashMap": Schema.HashMap({ key: String, value: Int })
+  "a HashMap": Schema.HashMap(String, Int)
 }
 
 describe("the digest of a state", () => {
@@ -51,7 +55,7 @@ describe("the digest of a state", () => {
     "law: %s: two values have equal digests if and only if their encodings are equal",
     (_, schema) => {
       const codec = Codec.fromSchema(schema)
-      const value = Arbitrary.make(Schema.typeSchema(schema))
+      const value = OldArbitrary.make(Schema.toType(schema))
       FastCheck.assert(
         FastCheck.property(value, value, (a, b) => {
           const bytes = Codec.encodeSync(codec, a)
@@ -66,12 +70,12 @@ describe("the digest of a state", () => {
 
   it("pauses within a large state, for any position of the large part", () => {
     const many = Array.from({ length: 20_000 }, (_, i) => i * 1_000)
-    const at: ReadonlyArray<readonly [Schema.Schema.AnyNoContext, unknown]> = [
+    const at: ReadonlyArray<readonly [Schema.Codec<unknown, unknown>, unknown]> = [
       [List(Int), many],
-      [Struct({ inner: NullOr(Struct({ list: List(Int) })) }), { inner: { list: many } }],
+      [Schema.Struct({ inner: NullOr(Schema.Struct({ list: List(Int) })) }), { inner: { list: many } }],
       [Schema.ReadonlySet(Int), new Set(many)],
-      [Record({ key: String, value: Int }), Object.fromEntries(many.map((n) => [`k${n}`, n]))],
-      [Schema.HashMap({ key: Int, value: Int }), HashMap.fromIterable(many.map((n) => [n, n] as const))]
+      [Schema.Record(String, Int), Object.fromEntries(many.map((n) => [`k${n}`, n]))],
+      [Schema.HashMap(Int, Int), HashMap.fromIterable(many.map((n) => [n, n] as const))]
     ]
     for (const [schema, value] of at) expect(drained(Codec.fromSchema(schema), value).pauses).toBeGreaterThan(1)
   })
@@ -82,13 +86,13 @@ describe("the digest of a state", () => {
   })
 
   it("ignores fields that the Schema does not have, like a snapshot", () => {
-    const codec = Codec.fromSchema(Struct({ items: List(Int) }))
+    const codec = Codec.fromSchema(Schema.Struct({ items: List(Int) }))
     expect(text(codec, { items: [1], cache: 7 } as never)).toBe(text(codec, { items: [1] }))
   })
 
   it("does not depend on the order of a HashMap whose keys have one hash", () => {
     expect(Hash.string("lgwu1u")).toBe(Hash.string("lg1sok"))
-    const codec = Codec.fromSchema(Schema.HashMap({ key: String, value: Int }))
+    const codec = Codec.fromSchema(Schema.HashMap(String, Int))
     const map = HashMap.make(["lgwu1u", 1], ["lg1sok", 2])
     const again = HashMap.make(["lg1sok", 2], ["lgwu1u", 1])
     expect([...again]).not.toEqual([...map])
@@ -126,7 +130,7 @@ describe("the digest of a state", () => {
       identifier: "Numbers",
       [Codec.AnnotationId]: own
     })
-    const codec = Codec.fromSchema(Struct({ counts: InSchema }))
+    const codec = Codec.fromSchema(Schema.Struct({ counts: InSchema }))
     const counts = PersistentMap.from(Array.from({ length: 10_000 }, (_, i) => [`k${i}`, i] as const))
     const first = text(codec, { counts })
     expect(encoded).toBe(10_000)

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as NodeId from "synod/core/NodeId"
+import * as OldLogger from "../../../old/Logger.js"
 import { sized } from "../../../scale.js"
 import type { Code } from "../../sums.js"
 import { cluster, names, until } from "../../sums.js"
@@ -16,17 +17,17 @@ const wrong: Code = { ...right, thirteen: 14 }
 const telling = <A, E, R>(story: Effect.Effect<A, E, R>): Effect.Effect<ReadonlyArray<string>, E, R> =>
   Effect.suspend(() => {
     const told: Array<string> = []
-    const logger = Logger.make(({ logLevel, message }) => {
+    const logger = OldLogger.make(({ logLevel, message }) => {
       if (logLevel._tag === "Error") told.push(String(message))
     })
     return Effect.as(
-      Effect.provide(going(story, 50), Logger.replace(Logger.defaultLogger, logger)),
+      Effect.provide(going(story, 50), Logger.layer([logger])),
       told
     )
   })
 
 describe.each(names.slice(0, sized(1, names.length)))("replicas over %s whose states differ", (name) => {
-  it.scoped("one of three halts with a reason, and does not return until its data are moved away", () =>
+  it.effect("one of three halts with a reason, and does not return until its data are moved away", () =>
     quiet(going(
       Effect.gen(function*() {
         const { loseDisk, replica, start, statuses, stop } = yield* cluster(name, [right, right, wrong])
@@ -50,7 +51,7 @@ describe.each(names.slice(0, sized(1, names.length)))("replicas over %s whose st
       50
     )))
 
-  it.scoped("a replica that is stopped as soon as it halts does not return either", () =>
+  it.effect("a replica that is stopped as soon as it halts does not return either", () =>
     quiet(going(
       Effect.gen(function*() {
         const { replica, start, statuses, stop } = yield* cluster(name, [right, right, wrong], {}, 1_000)
@@ -62,7 +63,7 @@ describe.each(names.slice(0, sized(1, names.length)))("replicas over %s whose st
       50
     )))
 
-  it.scoped("two of five halt, even if they agree with each other and one of them leads", () =>
+  it.effect("two of five halt, even if they agree with each other and one of them leads", () =>
     Effect.gen(function*() {
       const told = yield* telling(Effect.gen(function*() {
         const { replica, statuses } = yield* cluster(name, [right, right, right, wrong, wrong])
@@ -81,7 +82,7 @@ describe.each(names.slice(0, sized(1, names.length)))("replicas over %s whose st
       assert.match(told.join("\n"), /must stop: the state there differs from that of the majority at log index/)
     }))
 
-  it.scoped("two halves continue, and every node reports that neither side has a majority", () =>
+  it.effect("two halves continue, and every node reports that neither side has a majority", () =>
     Effect.gen(function*() {
       const told = yield* telling(Effect.gen(function*() {
         const { replica, statuses } = yield* cluster(name, [right, right, wrong, wrong])
@@ -96,7 +97,7 @@ describe.each(names.slice(0, sized(1, names.length)))("replicas over %s whose st
       }
     }))
 
-  it.scoped("one whose state has another Schema is not compared with the others", () =>
+  it.effect("one whose state has another Schema is not compared with the others", () =>
     quiet(going(
       Effect.gen(function*() {
         const state = Schema.Struct({ total: Schema.Int, note: Schema.optional(Schema.String) })

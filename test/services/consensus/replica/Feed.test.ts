@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from "@effect/vitest"
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
@@ -18,12 +17,12 @@ const batch = (revision: number, ...commands: ReadonlyArray<string>) => {
   }
 }
 /** Lets other fibers run until they wait. */
-const settled = Effect.repeatN(Effect.yieldNow(), 100)
+const settled = Effect.repeat(Effect.yieldNow, { times: 100 })
 
 const take = (feed: Feed<string, string>, from: number | undefined, count: number) =>
   Effect.map(
     Stream.runCollect(Stream.take(feed.watch(from), count)),
-    (applied) => Chunk.toReadonlyArray(applied).map(({ command, revision }) => `${revision}${command}`)
+    (applied) => applied.map(({ command, revision }) => `${revision}${command}`)
   )
 
 describe("Feed", () => {
@@ -52,7 +51,7 @@ describe("Feed", () => {
     Effect.gen(function*() {
       const feed = new Feed<string, string>(100)
       feed.push(batch(1, "a"))
-      const watcher = yield* Effect.fork(Effect.flip(take(feed, 1, 2)))
+      const watcher = yield* Effect.forkChild(Effect.flip(take(feed, 1, 2)))
       yield* settled
       feed.push(batch(9, "i"))
       expect(yield* Fiber.join(watcher)).toMatchObject({ _tag: "Compacted", wanted: 2, floor: 8 })
@@ -103,8 +102,8 @@ describe("Feed", () => {
     Effect.gen(function*() {
       const feed = new Feed<string, string>(100)
       feed.begin(41)
-      const watcher = yield* Effect.fork(take(feed, undefined, 1))
-      const longer = yield* Effect.fork(Effect.flip(take(feed, undefined, 9)))
+      const watcher = yield* Effect.forkChild(take(feed, undefined, 1))
+      const longer = yield* Effect.forkChild(Effect.flip(take(feed, undefined, 9)))
       yield* settled
       feed.push(batch(42, "z"))
       yield* settled

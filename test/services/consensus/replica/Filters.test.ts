@@ -4,14 +4,15 @@ import { Cause, Effect, Redacted, Schema } from "effect"
 import { Batch } from "synod/services/consensus/internal/replica/batch"
 import { batched } from "synod/services/consensus/internal/replica/batchMachine"
 import { machine } from "synod/services/ReplicatedStateMachine"
+import * as OldSchema from "../../../old/Schema.js"
 import { foundation } from "../../foundations.js"
 import { going, quiet } from "../../support.js"
 
-const { Int, NonNegativeInt, Struct, optionalWith } = Schema
+const { Int } = Schema
 
 describe("a command", () => {
   /** Whether a batch of this kind executes the step from one state to the other. */
-  const executes = <S, I>(state: Schema.Schema<S, I>, before: S, after: S, kind = 3, revision = 5) =>
+  const executes = <S, I>(state: Schema.Codec<S, I>, before: S, after: S, kind = 3, revision = 5) =>
     batched(machine("m", { command: Int, result: Int, state, initial: before, apply: () => [after, 0] })).apply(
       { state: before, revision, version: 1 },
       new Batch([0], new Uint8Array(1), () => [0]),
@@ -19,18 +20,29 @@ describe("a command", () => {
       {},
       kind * 2 ** 44
     ).result.executed === 1
-  const list = Schema.Array(NonNegativeInt)
-  const range = Struct({ from: Int, to: Int }).pipe(Schema.filter(({ from, to }) => from <= to))
+  const list = Schema.Array(Schema.Natural)
+  const range = Schema.Struct({ from: Int, to: Int }).pipe(
+    Schema.check(Schema.makeFilter(({ from, to }) => from <= to))
+  )
 
   it("fails for a filter of a number, a list, a struct or an opaque value", () => {
     expect([
-      executes(NonNegativeInt, 1, -30),
+      executes(Schema.Natural, 1, -30),
       executes(list, [1], [1, -30], 7),
-      executes(list.pipe(Schema.maxItems(1)), [1], [1, 2]),
+      executes(list.pipe(Schema.check(Schema.isMaxLength(1))), [1], [1, 2]),
       executes(range, { from: 1, to: 2 }, { from: 3, to: 2 }),
-      executes(Schema.RedactedFromSelf(NonNegativeInt), Redacted.make(1), Redacted.make(-30))
+      executes(OldSchema.RedactedFromSelf(Schema.Natural), Redacted.make(1), Redacted.make(-30))
     ]).toEqual([false, false, false, false, false])
-    expect(executes(Schema.Union(Schema.Positive, Schema.Negative), 1, -30)).toBe(true)
+    expect(
+      executes(
+        Schema.Union([
+          Schema.Number.check(Schema.isGreaterThan(0, { identifier: "Positive" })),
+          Schema.Number.check(Schema.isLessThan(0))
+        ]),
+        1,
+        -30
+      )
+    ).toBe(true)
   })
 
   it("may keep, move and repair a stored value that breaks a filter, but not add one", () => {
@@ -42,7 +54,7 @@ describe("a command", () => {
   })
 
   it("of an earlier version of Synod is replayed without the filters", () => {
-    for (const kind of [0, 1, 2, 4, 5, 6]) expect(executes(NonNegativeInt, 1, -30, kind)).toBe(true)
+    for (const kind of [0, 1, 2, 4, 5, 6]) expect(executes(Schema.Natural, 1, -30, kind)).toBe(true)
   })
 })
 
@@ -50,7 +62,7 @@ const upTo = (most: number) =>
   machine("total", {
     command: Int,
     result: Int,
-    state: Int.pipe(Schema.lessThanOrEqualTo(most)),
+    state: Int.pipe(Schema.check(Schema.isLessThanOrEqualTo(most))),
     initial: 0,
     apply: (total, by) => [total + by, total + by]
   })
@@ -59,7 +71,7 @@ const outcomeOf = <A, E>(effect: Effect.Effect<A, E>) =>
   Effect.matchCause(effect, { onSuccess: String, onFailure: (cause) => String(Cause.squash(cause)) })
 
 describe.each(["Raft", "a shared log"] as const)("over %s", (kind) => {
-  it.scoped("a failed command stays failed in a replay with a wider range", () =>
+  it.effect("a failed command stays failed in a replay with a wider range", () =>
     going(quiet(Effect.gen(function*() {
       const { crash, start } = yield* foundation(kind, ["a"])
       const a = yield* start("a", narrow)
@@ -69,7 +81,7 @@ describe.each(["Raft", "a shared log"] as const)("over %s", (kind) => {
       expect(yield* (yield* start("a", wide)).propose(110)).toBe(111)
     }))))
 
-  it.scoped("a narrower range fails no confirmed command in a replay", () =>
+  it.effect("a narrower range fails no confirmed command in a replay", () =>
     going(quiet(Effect.gen(function*() {
       const { crash, start } = yield* foundation(kind, ["a"])
       yield* (yield* start("a", narrow)).propose(1)
@@ -83,7 +95,7 @@ describe.each(["Raft", "a shared log"] as const)("over %s", (kind) => {
       expect(yield* (yield* start("a", wide)).read((total) => total)).toBe(151)
     }))))
 
-  it.scoped("replicas with different ranges decide a command alike", () =>
+  it.effect("replicas with different ranges decide a command alike", () =>
     going(quiet(Effect.gen(function*() {
       const nodes = ["a", "b", "c"]
       const { start } = yield* foundation(kind, nodes, { timeout: 60_000 })
@@ -96,12 +108,19 @@ describe.each(["Raft", "a shared log"] as const)("over %s", (kind) => {
       for (const one of replicas) expect(yield* one.read((total) => total)).toBe(3)
     }))))
 
-  it.scoped("a machine with a default that varies does not start", () =>
+  it.effect("a machine with a default that varies does not start", () =>
     going(Effect.gen(function*() {
       const { start } = yield* foundation(kind, ["a"])
       // oxlint-disable-next-line no-restricted-properties -- the mistakes of a user
       for (const make of [Math.random, Date.now]) {
-        const state = Schema.Array(Struct({ at: optionalWith(Schema.Number, { default: make }) }))
+        const state = Schema.Array(
+          Schema.Struct({
+            at: Schema.Number.pipe(
+              Schema.withDecodingDefaultType(Effect.sync(make)),
+              Schema.withConstructorDefault(Effect.sync(make))
+            )
+          })
+        )
         const varying = machine("m", { command: Int, result: Int, state, initial: [], apply: (all) => [all, 0] })
         expect(yield* outcomeOf(start("a", varying))).toContain("the default of [].at in the state varies")
       }

@@ -39,7 +39,7 @@ const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0,
     const whole = Context.get(network, Network.Network)
     const links = comparesDisks ? whole : undeclared(whole)
     const logs: Array<string> = []
-    const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => logs.push(String(message))))
+    const logger = Logger.layer([Logger.make(({ message }) => logs.push(String(message)))])
     const start = (node: string, nodes: ReadonlyArray<string>, given?: Disk) =>
       Effect.gen(function*() {
         const data = given ?? (yield* disk)
@@ -68,7 +68,7 @@ const add = ({ replica }: Store, node: string) =>
   replica.changeMembership([{ _tag: "AddLearner", id: id(node), promote: true }])
 
 /** Fails if the condition does not hold within 20 seconds. */
-const until = ({ replica }: Store, holds: (status: Effect.Effect.Success<Store["replica"]["status"]>) => boolean) =>
+const until = ({ replica }: Store, holds: (status: Effect.Success<Store["replica"]["status"]>) => boolean) =>
   Effect.repeat(Effect.delay(replica.status, 100), { until: holds }).pipe(Effect.timeout("20 seconds"))
 
 const stopped = (store: Store) => until(store, ({ role }) => role === "stopped")
@@ -79,7 +79,7 @@ const hasVoters = (store: Store, count: number) =>
 describe.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPaxos.layer] as const)])(
   "histories: %s",
   (_, algorithm) => {
-    it.scoped("a node that has run alone is not added with its data, and is added without them", () =>
+    it.effect("a node that has run alone is not added with its data, and is added without them", () =>
       going(Effect.gen(function*() {
         const { start } = yield* world(algorithm)
         const [a, b] = [yield* start("a", ["a"]), yield* start("b", ["b"])]
@@ -91,12 +91,12 @@ describe.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPax
         expect(yield* blank.get("x")).toEqual(Option.some("of a"))
       })))
 
-    it.scoped("a founder that lost its disk stops when it meets its cluster, keeps its data, and can join", () =>
+    it.effect("a founder that lost its disk stops when it meets its cluster, keeps its data, and can join", () =>
       going(Effect.gen(function*() {
         const { logs, start } = yield* world(algorithm)
         const [a, b, c] = [yield* start("a", ["a"]), yield* start("b", ["a"]), yield* start("c", ["a"])]
         yield* a.put("x", "first")
-        for (const [i, node] of ["b", "c"].entries()) yield* Effect.zipRight(add(a, node), hasVoters(a, i + 2))
+        for (const [i, node] of ["b", "c"].entries()) yield* Effect.andThen(add(a, node), hasVoters(a, i + 2))
         yield* Effect.all([hasVoters(b, 3), hasVoters(c, 3), Effect.sleep(1_000)])
         expect(logs.join()).toContain("the cluster has grown")
         yield* Effect.all([a.stop, b.stop, c.stop])
@@ -112,7 +112,7 @@ describe.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPax
         expect(yield* (yield* start("a", ["a"], second.data)).get("x")).toEqual(Option.some("second"))
       })))
 
-    it.scoped.each([1, ...inSoak(2)])(
+    it.effect.each([1, ...inSoak(2)])(
       "a member with the folder of a twin cluster stops, and the others serve: seed %i",
       (seed) =>
         going(Effect.gen(function*() {
@@ -141,7 +141,7 @@ describe.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPax
   }
 )
 
-it.scoped.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
+it.effect.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
   "%s admits a blank member when too few of the first members remain to tell that its disk is new",
   ([, algorithm]) =>
     going(Effect.gen(function*() {
@@ -157,7 +157,7 @@ it.scoped.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as cons
     }))
 )
 
-it.scoped.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
+it.effect.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
   "%s admits a first member that has missed the beginning, after the removal of nodes that it waits for",
   ([, algorithm]) =>
     going(Effect.gen(function*() {
@@ -202,7 +202,7 @@ describe.each([false, true])("older data of Raft, with a comparison of disks: %s
     return { ...made, leader: leader!, one: one!, other: other! }
   })
 
-  it.scoped("a follower that has forgotten entries says so, catches up under the same leader, and votes again", () =>
+  it.effect("a follower that has forgotten entries says so, catches up under the same leader, and votes again", () =>
     going(Effect.gen(function*() {
       const { faults, leader, logs, one, start } = yield* begin
       yield* one.stop
@@ -215,7 +215,7 @@ describe.each([false, true])("older data of Raft, with a comparison of disks: %s
       yield* older.put("x", "2", { timeout: "20 seconds" })
     })))
 
-  it.scoped("a member of a new cluster does not take a snapshot of the first entry for a backup", () =>
+  it.effect("a member of a new cluster does not take a snapshot of the first entry for a backup", () =>
     going(Effect.gen(function*() {
       const { all, start } = yield* world(Raft.layer, 0, false) // a comparison would show that the disk is made up
       const stores = yield* all(abc)
@@ -238,7 +238,7 @@ describe.each([false, true])("older data of Raft, with a comparison of disks: %s
       expect(yield* again.get("x", { timeout: "20 seconds" })).toEqual(Option.some("1"))
     })))
 
-  it.scoped("a member that was restored again elects nobody who lacks an acknowledged command", () =>
+  it.effect("a member that was restored again elects nobody who lacks an acknowledged command", () =>
     going(Effect.gen(function*() {
       const { leader, one, other, start } = yield* begin
       yield* other.stop

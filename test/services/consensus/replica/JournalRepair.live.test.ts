@@ -8,7 +8,7 @@ import { inSoak } from "../../../scale.js"
 import { temporary } from "../../../storage/support.js"
 import { cluster, memoryGrounds, quiet } from "../../support.js"
 
-it.scopedLive.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPaxos.layer] as const)])(
+it.live.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPaxos.layer] as const)])(
   "an idle member replaces its damaged journal, and starts from the new one: %s",
   ([, algorithm]) =>
     quiet(Effect.gen(function*() {
@@ -20,7 +20,7 @@ it.scopedLive.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", Mul
       const file = `${folder}/${node}/journal-key-value/segment-0000000000000001.log`
       fs.writeFileSync(file, new Uint8Array(128), { flag: "r+" })
       while (fs.existsSync(file)) yield* Effect.sleep(50)
-      yield* Effect.zipRight(nodes.stop(node), nodes.restart(node))
+      yield* Effect.andThen(nodes.stop(node), nodes.restart(node))
       expect(yield* nodes.stores[node].get("k")).toMatchObject({ value: "1" })
     }))
 )

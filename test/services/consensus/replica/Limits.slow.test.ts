@@ -51,7 +51,7 @@ const grounds = (maxMessageBytes: number, disk: MemoryDisk.Options): Grounds =>
   )
 
 describe.each(algorithms)("limits over %s", (name, algorithm) => {
-  it.scoped.each([
+  it.effect.each([
     { options: {}, message: 4_096, disk: {}, by: "maxFrameBytes of the network" },
     { options: { maxCommandBytes: 9_000 }, message: 65_536, disk: { maxFrameBytes: 4_096 }, by: "maxCommandBytes" },
     { options: {}, message: 16_384, disk: { maxQueuedBytes: 4_096 }, by: "maxFrameBytes of the network" }
@@ -77,7 +77,7 @@ describe.each(algorithms)("limits over %s", (name, algorithm) => {
       }))
   )
 
-  it.scoped("law: a result may be larger than a message, because the node reads it from its own replica", () =>
+  it.effect("law: a result may be larger than a message, because the node reads it from its own replica", () =>
     going(Effect.gen(function*() {
       const { follower, leader, stores } = yield* cluster({}, grounds(8_192, {}), algorithm)
       const keys = ["one", "two", "three"]
@@ -98,13 +98,10 @@ describe.each(algorithms)("limits over %s", (name, algorithm) => {
   // the remaining limits are enforced by code that all algorithms share
   if (!isSoak && name !== "Raft") return
 
-  it.scoped("law: a full state refuses commands that make it grow, and accepts reads, deletes and shorter values", () =>
+  it.effect("law: a full state refuses commands that make it grow, and accepts reads, deletes and shorter values", () =>
     going(Effect.gen(function*() {
       const lines: Array<string> = []
-      const logger = Logger.replace(
-        Logger.defaultLogger,
-        Logger.make(({ message }) => void lines.push(String(message)))
-      )
+      const logger = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
       const { follower, leader, stores } = yield* Effect.provide(
         cluster({ maxStateBytes: 20_000, maxCommandBytes: 2_000 }, memoryGrounds(), algorithm),
         logger
@@ -131,7 +128,7 @@ describe.each(algorithms)("limits over %s", (name, algorithm) => {
       expect(near.join()).toContain("% of the limit of 20000 (maxStateBytes)")
     })))
 
-  it.scoped("law: a full lock service refuses new locks, and still releases held ones", () =>
+  it.effect("law: a full lock service refuses new locks, and still releases held ones", () =>
     going(Effect.gen(function*() {
       const consensus = algorithm({ node: "a", nodes: ["a"], seed: 1, maxStateBytes: 10_000, maxCommandBytes: 2_000 })
       const locks = yield* Layer.build(
@@ -145,10 +142,10 @@ describe.each(algorithms)("limits over %s", (name, algorithm) => {
         reason: "TooLarge",
         message: expect.stringMatching(/the command has 2\d{3} bytes, and the limit is 2000 \(maxCommandBytes\)$/)
       })
-      const scopes: Array<Scope.CloseableScope> = []
+      const scopes: Array<Scope.Closeable> = []
       const acquire = Effect.gen(function*() {
         const scope = yield* Scope.make()
-        yield* Scope.extend(locks.acquire(`${scopes.length}`.padStart(1_000, "x")), scope)
+        yield* Scope.provide(locks.acquire(`${scopes.length}`.padStart(1_000, "x")), scope)
         scopes.push(scope)
       })
       expect(yield* Effect.flip(Effect.forever(acquire))).toMatchObject({
@@ -162,7 +159,7 @@ describe.each(algorithms)("limits over %s", (name, algorithm) => {
       yield* acquire
     })))
 
-  it.scoped("law: a full transactional store refuses new work, and completes prepared transactions", () =>
+  it.effect("law: a full transactional store refuses new work, and completes prepared transactions", () =>
     going(Effect.gen(function*() {
       const consensus = algorithm({ node: "a", nodes: ["a"], seed: 1, maxStateBytes: 10_000, maxCommandBytes: 2_000 })
       const ground = yield* Layer.build(Layer.provide(consensus, [Network.layerMemory(), Storage.layerMemory]))
@@ -188,7 +185,7 @@ describe.each(algorithms)("limits over %s", (name, algorithm) => {
       yield* prepare(1_000)
     })))
 
-  it.scoped.each(
+  it.effect.each(
     [
       ["a snapshot contains a large result", (store: KeyValueService) =>
         Effect.gen(function*() {
@@ -213,7 +210,7 @@ describe.each(algorithms)("limits over %s", (name, algorithm) => {
       expect((yield* store.replica.status).sizes!.state.bytes).toBeLessThan(20_000)
     })))
 
-  it.scoped("a state that was estimated as full is measured, and accepts commands if it has room", () =>
+  it.effect("a state that was estimated as full is measured, and accepts commands if it has room", () =>
     going(Effect.gen(function*() {
       const text = ReplicatedStateMachine.machine("text", {
         command: Schema.String,
@@ -233,7 +230,7 @@ describe.each(algorithms)("limits over %s", (name, algorithm) => {
     })))
 })
 
-it.scoped.each(algorithms.slice(0, 2))(
+it.effect.each(algorithms.slice(0, 2))(
   "%s: a member catches up after more changes of the members than one message holds",
   ([, algorithm]) =>
     going(Effect.gen(function*() {

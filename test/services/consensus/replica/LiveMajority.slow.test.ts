@@ -4,7 +4,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
-import * as Random from "effect/Random"
 import * as Scope from "effect/Scope"
 import * as Network from "synod/network/Network"
 import type { Change } from "synod/protocols/replication/Types"
@@ -12,6 +11,7 @@ import { KeyValue } from "synod/services/KeyValue"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
+import * as OldRandom from "../../../old/Random.js"
 import { seedsTo } from "../../../scale.js"
 import { going, id } from "../../support.js"
 
@@ -29,7 +29,7 @@ const cluster = (algorithm: Algorithm, voters: string, others: string, dead: str
       const start = Layer.build(
         KeyValue.layer.pipe(Layer.provide(algorithm(options)), Layer.provide(Layer.succeedContext(ground)))
       )
-      return dead.includes(node) ? Scope.extend(start, doomed) : start
+      return dead.includes(node) ? Scope.provide(start, doomed) : start
     })
     const store = Context.get(first!, KeyValue)
     yield* store.put("k", "before")
@@ -41,7 +41,7 @@ const cluster = (algorithm: Algorithm, voters: string, others: string, dead: str
 const change = (_tag: Change["_tag"], node: string): Change => ({ _tag, id: id(node) })
 
 describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)("%s", (_, algorithm) => {
-  it.scoped("with one of three dead, a live member is removed only by force", () =>
+  it.effect("with one of three dead, a live member is removed only by force", () =>
     going(Effect.gen(function*() {
       const { put, replica } = yield* cluster(algorithm, "abc", "", "c")
       const refusal = yield* Effect.flip(replica.changeMembership([change("Remove", "b")]))
@@ -52,11 +52,11 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
       expect((yield* replica.status).members.map(({ node }) => node)).toEqual(["a", "c"])
     })))
 
-  it.scoped.each(seedsTo(3, 8))(
+  it.effect.each(seedsTo(3, 8))(
     "the cluster serves after any change, made or refused: seed %i",
     (seed) =>
       going(Effect.gen(function*() {
-        const random = Random.make(seed)
+        const random = OldRandom.make(seed)
         const pick = <A>(all: ArrayLike<A>) => Effect.map(random.nextIntBetween(0, all.length), (i) => all[i]!)
         const [voters, dead] = yield* pick([["a", "y"], ["abc", "cy"], ["abcd", "dy"], ["abcde", "dey"]] as const)
         const { put, replica } = yield* cluster(algorithm, voters, "xy", dead)
@@ -80,7 +80,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
   )
 })
 
-it.scoped("the quorum of an election counts, if it is larger than a majority", () =>
+it.effect("the quorum of an election counts, if it is larger than a majority", () =>
   going(Effect.gen(function*() {
     const flexible: Algorithm = (options) => MultiPaxos.layer({ ...options, quorums: { elect: 4, commit: 2 } })
     const { replica } = yield* cluster(flexible, "abcde", "", "e")
@@ -89,7 +89,7 @@ it.scoped("the quorum of an election counts, if it is larger than a majority", (
     })
   })))
 
-it.scoped("Raft does not promote a learner that has died after it caught up", () =>
+it.effect("Raft does not promote a learner that has died after it caught up", () =>
   going(Effect.gen(function*() {
     const ground = yield* Layer.build(Layer.merge(Network.layerMemory({ serialise: true }), Storage.layerMemory))
     const start = (node: string) =>

@@ -16,6 +16,7 @@ import * as Raft from "synod/services/Raft"
 import type { Status } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
 import { StatusLog } from "../../../../src/services/consensus/internal/replica/status/logMessages.js"
+import * as OldLogger from "../../../old/Logger.js"
 import { going } from "../../support.js"
 
 /** Members that are started by name, and the lines that they log. */
@@ -27,7 +28,7 @@ const cluster = Effect.gen(function*() {
     )
   )
   const lines: Array<string> = []
-  const logger = Logger.make(({ logLevel, message }) => {
+  const logger = OldLogger.make(({ logLevel, message }) => {
     lines.push(`${logLevel.label} ${String(message)}`)
   })
   const start = (node: string, nodes: ReadonlyArray<string>, joins = false) =>
@@ -36,7 +37,7 @@ const cluster = Effect.gen(function*() {
         KeyValue.KeyValue.layer.pipe(
           Layer.provide(Raft.layer({ node, nodes, joins, seed: node.charCodeAt(0) })),
           Layer.provide(Layer.succeedContext(ground)),
-          Layer.provide(Logger.add(logger))
+          Layer.provide(Logger.layer([logger], { mergeWithExisting: true }))
         )
       ),
       (built) => Context.get(built, KeyValue.KeyValue)
@@ -64,13 +65,13 @@ const written = (statuses: ReadonlyArray<Pick<Status, "members" | "role">>): Eff
       incarnation: 1,
       ...statuses[second - 1]!
     })
-    const statusLog = new StatusLog(yield* Effect.runtime<never>(), { node: d, machine: "m" }, status, () => second, 1)
+    const statusLog = new StatusLog(yield* Effect.context<never>(), { node: d, machine: "m" }, status, () => second, 1)
     for (const _ of statuses) {
       second++
       statusLog.see(status())
     }
     return lines
-  }).pipe(Effect.provide(Logger.add(logger)))
+  }).pipe(Effect.provide(Logger.layer([logger], { mergeWithExisting: true })))
 }
 
 describe("what a replica logs", () => {
@@ -90,7 +91,7 @@ describe("what a replica logs", () => {
       ])
     }))
 
-  it.scoped("why it cannot serve, once for each reason, and then the leader", () =>
+  it.effect("why it cannot serve, once for each reason, and then the leader", () =>
     going(Effect.gen(function*() {
       const { of, start } = yield* cluster
       const store = yield* start("a", abc)
@@ -112,12 +113,12 @@ describe("what a replica logs", () => {
       ])
     })))
 
-  it.scoped("that there is no majority, and that there is one again", () =>
+  it.effect("that there is no majority, and that there is one again", () =>
     going(Effect.gen(function*() {
       const { of, start } = yield* cluster
       const store = yield* start("a", abc)
       const others = yield* Scope.make()
-      yield* Scope.extend(Effect.forEach(["b", "c"], (node) => start(node, abc)), others)
+      yield* Scope.provide(Effect.forEach(["b", "c"], (node) => start(node, abc)), others)
       yield* store.put("x", "1")
       yield* Scope.close(others, Exit.void)
       yield* Effect.sleep("4 seconds")
@@ -127,7 +128,7 @@ describe("what a replica logs", () => {
       expect(of("a").at(-1)).toMatch(/^INFO a: [ab] leads term \d+$/)
     })))
 
-  it.scoped("that a member which was cut off serves again, also under the leader that it knew", () =>
+  it.effect("that a member which was cut off serves again, also under the leader that it knew", () =>
     going(Effect.gen(function*() {
       const { faults, of, start } = yield* cluster
       const [a] = yield* Effect.forEach(abc, (node) => start(node, abc))
@@ -147,7 +148,7 @@ describe("what a replica logs", () => {
       ])
     })))
 
-  it.scoped("that members were started with different lists", () =>
+  it.effect("that members were started with different lists", () =>
     going(Effect.gen(function*() {
       const { of, start } = yield* cluster
       yield* start("c", ["c"])
@@ -163,7 +164,7 @@ describe("what a replica logs", () => {
       )
     })))
 
-  it.scoped("members that join, become voters and are removed", () =>
+  it.effect("members that join, become voters and are removed", () =>
     going(Effect.gen(function*() {
       const { of, start } = yield* cluster
       const [store] = yield* Effect.forEach(abc, (node) => start(node, abc))

@@ -36,7 +36,7 @@ const cluster = Effect.map(
 describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)("%s", (name, layer) => {
   const first = ["a", "b", "c"]
 
-  it.scoped.each([
+  it.effect.each([
     { who: "joined", options: { node: "d", nodes: ["a"], joins: true }, added: ["d"], removed: ["a"] },
     { who: "began the cluster", options: { node: "c", nodes: first }, added: ["d", "e"], removed: ["a", "b"] }
   ].filter(({ who }) => isSoak || (who === "joined") === (name === "Raft")))(
@@ -44,7 +44,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
     ({ added, options, removed }) =>
       going(Effect.gen(function*() {
         const start = yield* cluster
-        const members = new Map<string, Effect.Effect.Success<ReturnType<typeof start>>>()
+        const members = new Map<string, Effect.Success<ReturnType<typeof start>>>()
         for (const node of first) members.set(node, yield* start(layer({ node, nodes: first })))
         const { put, replica } = members.get("c")!
         yield* put("x", "1")
@@ -64,7 +64,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
       }))
   )
 
-  it.scoped("an idle leader does not report that it replicates to a member that has stopped", () =>
+  it.effect("an idle leader does not report that it replicates to a member that has stopped", () =>
     going(Effect.gen(function*() {
       const start = yield* cluster
       const [a, , c] = yield* Effect.forEach(first, (node) => start(layer({ node, nodes: first })))
@@ -76,7 +76,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
       expect(peers.map(({ mode, node }) => `${node} ${mode}`)).toEqual(["b replicate", "c probe"])
     })))
 
-  it.scoped("a member that has removed itself does not blame the election", () =>
+  it.effect("a member that has removed itself does not blame the election", () =>
     going(Effect.gen(function*() {
       const start = yield* cluster
       const [a] = yield* Effect.forEach(first, (node) => start(layer({ node, nodes: first })))
@@ -87,7 +87,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
     })))
 })
 
-it.scoped.each([3, 20])(
+it.effect.each([3, 20])(
   "a blank member of PBFT has a problem until it has the %i writes of the others",
   (writes) =>
     going(Effect.gen(function*() {

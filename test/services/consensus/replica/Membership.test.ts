@@ -1,10 +1,10 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import * as NodeId from "synod/core/NodeId"
 import * as Grudge from "synod/network/Grudge"
@@ -15,6 +15,7 @@ import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import type { Replica, Status } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
+import * as OldEffect from "../../../old/Effect.js"
 import { going, id, memoryCluster, names } from "../../support.js"
 
 const [a, b, c, d] = ["a", "b", "c", "d"].map(NodeId.make) as [
@@ -54,15 +55,15 @@ const cluster = (algorithm: Algorithm) =>
   })
 
 const until = (replica: AnyReplica, holds: (status: Status) => boolean) =>
-  Effect.iterate(undefined as Status | undefined, {
+  OldEffect.iterate(undefined as Status | undefined, {
     while: (status) => status === undefined || !holds(status),
-    body: () => Effect.zipRight(Effect.sleep(10), replica.status)
+    body: () => Effect.andThen(Effect.sleep(10), replica.status)
   }).pipe(Effect.map((status) => status!)) // it ends with one
 
 const rolesOf = ({ members }: Status) => members.map(({ node, role }) => `${node} ${role}`)
 
 describe.each(algorithms)("members of a running cluster: %s", (_, algorithm) => {
-  it.scoped("a new member is promoted after it has caught up, and the cluster then works without two of the first three", () =>
+  it.effect("a new member is promoted after it has caught up, and the cluster then works without two of the first three", () =>
     going(Effect.gen(function*() {
       const start = yield* cluster(algorithm)
       const first = yield* Effect.forEach(voters, (node) => start(node))
@@ -84,7 +85,7 @@ describe.each(algorithms)("members of a running cluster: %s", (_, algorithm) => 
       ])
     })))
 
-  it.scoped("an operator transfers the leadership to a given voter, and a refusal has a reason", () =>
+  it.effect("an operator transfers the leadership to a given voter, and a refusal has a reason", () =>
     going(Effect.gen(function*() {
       const start = yield* cluster(algorithm)
       const [first] = yield* Effect.forEach(voters, (node) => start(node))
@@ -99,7 +100,7 @@ describe.each(algorithms)("members of a running cluster: %s", (_, algorithm) => 
       expect(nobody).toMatchObject({ _tag: "AdministrationRefused", reason: "NoVoters" })
     })))
 
-  it.scoped("a change that is requested twice with the same id is made once", () =>
+  it.effect("a change that is requested twice with the same id is made once", () =>
     going(Effect.gen(function*() {
       const start = yield* cluster(algorithm)
       const [first] = yield* Effect.forEach(voters, (node) => start(node))
@@ -110,11 +111,11 @@ describe.each(algorithms)("members of a running cluster: %s", (_, algorithm) => 
       expect(rolesOf(yield* first!.replica.status)).toEqual(["a voter", "b voter", "c voter"])
     })))
 
-  it.scoped("all members are replaced by one change: after it the new ones have all data, and the old ones can stop", () =>
+  it.effect("all members are replaced by one change: after it the new ones have all data, and the old ones can stop", () =>
     going(Effect.gen(function*() {
       const start = yield* cluster(algorithm)
       const scope = yield* Scope.make()
-      const [first] = yield* Scope.extend(Effect.forEach(voters, (node) => start(node)), scope)
+      const [first] = yield* Scope.provide(Effect.forEach(voters, (node) => start(node)), scope)
       yield* Effect.forEach(["x", "y", "z"], (key) => first!.put(key, key))
       const newcomers = yield* Effect.forEach([d, id("e"), id("f")], (node) => start(node))
       yield* first!.replica.changeMembership([
@@ -129,22 +130,22 @@ describe.each(algorithms)("members of a running cluster: %s", (_, algorithm) => 
       expect(rolesOf(yield* newcomers[0]!.replica.status)).toEqual(["d voter", "e voter", "f voter"])
     })))
 
-  it.scoped("a leader that stops transfers its leadership, so the next command does not wait for an election timeout", () =>
+  it.effect("a leader that stops transfers its leadership, so the next command does not wait for an election timeout", () =>
     Effect.gen(function*() {
       const start = yield* cluster(algorithm)
       const scope = yield* Scope.make()
-      const first = yield* Scope.extend(start(a), scope)
+      const first = yield* Scope.provide(start(a), scope)
       const others = yield* Effect.forEach([b, c], (node) => start(node))
-      yield* going(Effect.zipRight(first.put("x", "1"), first.replica.transferLeadership({ to: a })))
+      yield* going(Effect.andThen(first.put("x", "1"), first.replica.transferLeadership({ to: a })))
       yield* Scope.close(scope, Exit.void)
-      yield* Effect.repeatN(Effect.yieldNow(), 200)
+      yield* Effect.repeat(Effect.yieldNow, { times: 200 })
       const leaders = yield* Effect.forEach(others, ({ replica }) => replica.status)
       expect(leaders.some(({ role }) => role === "leader")).toBe(true)
     }))
 })
 
 describe("leases", () => {
-  it.scoped("a lease serves reads while the leader is cut off, and ends before another node can lead", () =>
+  it.effect("a lease serves reads while the leader is cut off, and ends before another node can lead", () =>
     going(Effect.gen(function*() {
       const { leader, partition, stores } = yield* memoryCluster({ clockDrift: 0.1 })
       const name = yield* leader
@@ -153,8 +154,8 @@ describe("leases", () => {
       yield* Effect.sleep(150)
       yield* partition(Grudge.components([id(name)], names.filter((other) => other !== name).map(id)))
       const read = (level: "lease" | "linearizable") =>
-        Effect.either(replica.read((store) => store.get("x"), { level, timeout: 60 }))
-      expect(yield* read("lease")).toEqual(Either.right("1"))
+        Effect.result(replica.read((store) => store.get("x"), { level, timeout: 60 }))
+      expect(yield* read("lease")).toEqual(Result.succeed("1"))
       expect(yield* read("linearizable")).toMatchObject({ left: { _tag: "Unavailable" } })
       yield* Effect.sleep(300)
       expect(yield* read("lease")).toMatchObject({ left: { _tag: "Unavailable" } })

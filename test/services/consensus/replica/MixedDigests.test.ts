@@ -8,6 +8,7 @@ import { oversee, type Port } from "synod/services/consensus/internal/replica/di
 import { Report } from "synod/services/consensus/internal/replica/divergence/messages"
 import { Doubts } from "synod/services/consensus/internal/replica/outcomes/Doubts"
 import { machine, type Status } from "synod/services/ReplicatedStateMachine"
+import * as OldEffect from "../../../old/Effect.js"
 import { adjust } from "../../../virtualTime.js"
 
 const State = Schema.Struct({ note: Schema.optional(Schema.String) })
@@ -20,9 +21,9 @@ const notes = machine("notes", {
 })
 const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
 
-it.scoped("exact digests that differ beside a lenient one cause another comparison, and no alarm", () =>
+it.effect("exact digests that differ beside a lenient one cause another comparison, and no alarm", () =>
   Effect.gen(function*() {
-    const [clock, at] = [yield* Effect.clock, { revision: 1, version: 1, state: {} }]
+    const [clock, at] = [yield* OldEffect.clock, { revision: 1, version: 1, state: {} }]
     const [sent, actions]: [Array<Report>, Array<string>] = [[], []]
     const port: Port<typeof State.Type> = {
       node: a,

@@ -1,25 +1,26 @@
 /** A replica freezes its state, so a command that changes it in place fails at each replica alike. */
 import { describe, expect, it } from "@effect/vitest"
-import { Effect, Hash, HashMap, Option, Schema } from "effect"
+import { Effect, Hash, HashMap, Option, Schema, SchemaTransformation } from "effect"
 import { runInThisContext } from "node:vm"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
 import { Batch } from "synod/services/consensus/internal/replica/batch"
 import { batched } from "synod/services/consensus/internal/replica/batchMachine"
 import { machine } from "synod/services/ReplicatedStateMachine"
+import * as OldSchema from "../../../old/Schema.js"
 import { foundation } from "../../foundations.js"
 import { going, quiet } from "../../support.js"
 
-const { Int, Struct } = Schema
+const { Int } = Schema
 
 class Item extends Schema.Class<Item>("Item")({ price: Int }) {}
-const State = Struct({
+const State = Schema.Struct({
   list: Schema.mutable(Schema.Array(Int)),
-  map: Schema.MapFromSelf({ key: Int, value: Int }),
-  set: Schema.SetFromSelf(Int),
-  date: Schema.DateFromSelf,
-  option: Schema.OptionFromSelf(Struct({ n: Int })),
-  items: Schema.HashMapFromSelf({ key: Int, value: Item })
+  map: OldSchema.MapFromSelf({ key: Int, value: Int }),
+  set: OldSchema.SetFromSelf(Int),
+  date: OldSchema.DateFromSelf,
+  option: OldSchema.OptionFromSelf(Schema.Struct({ n: Int })),
+  items: OldSchema.HashMapFromSelf({ key: Int, value: Item })
 })
 type State = typeof State.Type
 const stateOf = (n: number): State => ({
@@ -56,7 +57,7 @@ const shop = () =>
 
 const failureOf = <A, E>(proposal: Effect.Effect<A, E>) => Effect.map(Effect.exit(proposal), String)
 
-it.scoped("a change in place fails its command: of the initial state, of a new one, and of one from a snapshot", () =>
+it.effect("a change in place fails its command: of the initial state, of a new one, and of one from a snapshot", () =>
   going(quiet(Effect.gen(function*() {
     const { start } = yield* foundation("Raft", ["a"])
     let replica = yield* start("a", shop())
@@ -67,12 +68,12 @@ it.scoped("a change in place fails its command: of the initial state, of a new o
         expect(yield* failureOf(replica.propose(n)), `${step} ${n}`).toContain("ApplyFailed")
       }
       const [state, expected] = [yield* replica.read((whole) => whole), stateOf(step === "initial" ? 0 : 100)]
-      expect(Schema.equivalence(State)(state, expected)).toBe(true)
+      expect(Schema.toEquivalence(State)(state, expected)).toBe(true)
       expect(Hash.hash(itemOf(state))).toBe(Hash.hash(itemOf(expected)))
     }
   }))))
 
-it.scoped("so does a change of a value that is read from a page later", () =>
+it.effect("so does a change of a value that is read from a page later", () =>
   going(quiet(Effect.gen(function*() {
     const keys = Array.from({ length: 3_000 }, (_, i) => i)
     const valueOf = (i: number) => ({ list: [i], note: "x".repeat(i === 1 ? 20_000 : 50) })
@@ -80,7 +81,7 @@ it.scoped("so does a change of a value that is read from a page later", () =>
       machine("lists", {
         command: Int,
         result: Schema.Void,
-        state: Codec.persistentMap(Codec.fromSchema(Struct({ list: State.fields.list, note: Schema.String }))),
+        state: Codec.persistentMap(Codec.fromSchema(Schema.Struct({ list: State.fields.list, note: Schema.String }))),
         initial: PersistentMap.empty<ReturnType<typeof valueOf>>(),
         apply: (all, i) => {
           all.get(`${i}`)?.list.push(7)
@@ -104,10 +105,10 @@ const afterCommands = (state, initial, apply, commands: ReadonlyArray<number>) =
 
 describe("code that is not in strict mode, whose writes to a frozen object do not throw", () => {
   const sloppy = (body: string) => runInThisContext(`(state, n) => { ${body} }`)
-  const Totals = Struct({
+  const Totals = Schema.Struct({
     sum: Int,
-    byName: Schema.Record({ key: Schema.String, value: Int }),
-    map: Schema.MapFromSelf({ key: Int, value: Struct({ n: Int }) })
+    byName: Schema.Record(Schema.String, Int),
+    map: OldSchema.MapFromSelf({ key: Int, value: Schema.Struct({ n: Int }) })
   })
   const after = (body: string) =>
     afterCommands(Totals, { sum: 0, byName: { old: 1 }, map: new Map([[0, { n: 0 }]]) }, sloppy(body), [1, 2])
@@ -129,9 +130,9 @@ describe("code that is not in strict mode, whose writes to a frozen object do no
 })
 
 it("a write to a byte array of the state fails its command, and one to a copy does not", () => {
-  const Bytes = Schema.Uint8ArrayFromSelf
+  const Bytes = Schema.Uint8Array
   const { revision, state } = afterCommands(
-    Struct({ bits: Bytes, files: Schema.MapFromSelf({ key: Int, value: Bytes }) }),
+    Schema.Struct({ bits: Bytes, files: OldSchema.MapFromSelf({ key: Int, value: Bytes }) }),
     { bits: new Uint8Array(2), files: new Map([[0, new Uint8Array(1)]]) },
     (before, n) => {
       if (n === 1) before.bits[0] = 1
@@ -144,7 +145,7 @@ it("a write to a byte array of the state fails its command, and one to a copy do
 })
 
 it("so does a write to a byte array by a method of a Schema.Class", () => {
-  class Flags extends Schema.Class<Flags>("Flags")({ bits: Schema.Uint8ArrayFromSelf }) {
+  class Flags extends Schema.Class<Flags>("Flags")({ bits: Schema.Uint8Array }) {
     raise() {
       this.bits[0]++
     }
@@ -172,13 +173,16 @@ describe("an instance of a class that is no Schema.Class", () => {
       return new Tally(this.#count + n)
     }
   }
-  const OfTally = Schema.transform(Int, Schema.instanceOf(Tally), {
-    decode: (count) => new Tally(count),
-    encode: ({ count }) => count
-  })
+  const OfTally = Int.pipe(Schema.decodeTo(
+    Schema.instanceOf(Tally),
+    SchemaTransformation.transform({
+      decode: (count) => new Tally(count),
+      encode: ({ count }) => count
+    })
+  ))
   const places = {
     "the state": [OfTally, (one) => one, (state) => state],
-    "a field": [Struct({ one: OfTally }), (one) => ({ one }), (state) => state.one],
+    "a field": [Schema.Struct({ one: OfTally }), (one) => ({ one }), (state) => state.one],
     "a value of a map": [
       Codec.persistentMap(Codec.fromSchema(OfTally)),
       (one) => PersistentMap.from([["one", one]]),

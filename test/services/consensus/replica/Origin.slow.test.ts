@@ -84,7 +84,7 @@ describe.each<readonly [string, Algorithm, ReadonlyArray<string>]>([
   ["Multi-Paxos", multiPaxos, ["c", "c,x,y", "b,c"]],
   ["PBFT", pbft, ["c", "c,x,y", "b,c", "a,b,c,d"]]
 ])("a member of %s", (_, algorithm, lists) => {
-  it.scoped("does not start with members that contradict its data, so it never leads alone, and starts with those in its data", () =>
+  it.effect("does not start with members that contradict its data, so it never leads alone, and starts with those in its data", () =>
     going(Effect.gen(function*() {
       const { start, stores } = yield* cluster(algorithm)
       for (const list of lists) {
@@ -100,7 +100,7 @@ describe.each<readonly [string, Algorithm, ReadonlyArray<string>]>([
 })
 
 describe.each([["Raft", raft], ["Multi-Paxos", multiPaxos]] as const)("members that change: %s", (_, algorithm) => {
-  it.scoped("a restart accepts the first members, the current ones, or more; the votes that count depend on the data", () =>
+  it.effect("a restart accepts the first members, the current ones, or more; the votes that count depend on the data", () =>
     going(Effect.gen(function*() {
       const start = yield* ground
       const stores = yield* Effect.forEach(abc, (node) => start(algorithm, { node, nodes: abc }))
@@ -129,9 +129,9 @@ describe.each([["Raft", raft], ["Multi-Paxos", multiPaxos]] as const)("members t
 })
 
 describe("a restart with further names", () => {
-  it.scoped("reports that they are not members", () => {
+  it.effect("reports that they are not members", () => {
     const lines: Array<string> = []
-    const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
+    const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
     return going(Effect.gen(function*() {
       const start = yield* ground
       const alone = yield* start(raft, { node: "a", nodes: ["a"] })
@@ -149,7 +149,7 @@ describe("a crash at any write of a member", () => {
     isSoak || nth <= 4 || nth % 5 === 0
   )
 
-  it.scoped.each(cases)(
+  it.effect.each(cases)(
     "law: write $nth, keeping $keep: the members of its cluster are on disk before any other data",
     ({ keep, nth }) =>
       going(Effect.gen(function*() {
@@ -168,7 +168,7 @@ describe("a crash at any write of a member", () => {
                 crash()
                 return sequence
               },
-              checkpoint: (bytes, upTo) => Effect.zipRight(Effect.sync(crash), journal.checkpoint(bytes, upTo))
+              checkpoint: (bytes, upTo) => Effect.andThen(Effect.sync(crash), journal.checkpoint(bytes, upTo))
             })
         const start = yield* groundOn(Layer.succeed(Storage.Storage, { open }))
         const often = (told: Told) => Raft.layer({ ...told, seed: told.node.charCodeAt(0), checkpointBytes: 200 })
@@ -187,13 +187,13 @@ describe("a crash at any write of a member", () => {
 })
 
 describe("data without an origin", () => {
-  it.scoped("are read, and contain the members after the next start", () =>
+  it.effect("are read, and contain the members after the next start", () =>
     going(Effect.gen(function*() {
       const disks = yield* Layer.build(Layer.merge(Network.layerMemory({ serialise: true }), Storage.layerMemory))
       const { codecs, protocol } = earlierRaft(machine("key-value", definition))
       const whose = { node: id("a"), nodes: abc.map(id), cluster: "synod/key-value", channel: "key-value" }
       yield* Effect.scoped(
-        Effect.zipRight(ProtocolNode.make({ ...whose, codecs, protocol }), Effect.sleep(1_000)).pipe(
+        Effect.andThen(ProtocolNode.make({ ...whose, codecs, protocol }), Effect.sleep(1_000)).pipe(
           Effect.provide(ActorSystem.layerLocal({ node: id("a") })),
           Effect.provide(disks)
         )
@@ -211,7 +211,7 @@ describe("data without an origin", () => {
 })
 
 describe("Paxos Commit", () => {
-  it.scoped("does not start with nodes or an f that differ from its data, which name the acceptors", () =>
+  it.effect("does not start with nodes or an f that differ from its data, which name the acceptors", () =>
     Effect.gen(function*() {
       const disks = yield* Layer.build(Layer.merge(Network.layerMemory(), Storage.layerMemory))
       const start = (nodes: ReadonlyArray<string>, f: number) =>
@@ -231,7 +231,7 @@ describe("Paxos Commit", () => {
 })
 
 describe("the data of another algorithm", () => {
-  it.scoped("are refused, and the message names both algorithms, also after a checkpoint", () =>
+  it.effect("are refused, and the message names both algorithms, also after a checkpoint", () =>
     going(Effect.gen(function*() {
       const start = yield* ground
       const alone = { node: "a", nodes: ["a"], checkpointBytes: 1_000 }

@@ -33,7 +33,7 @@ const slow = ReplicatedStateMachine.machine("slow", {
 const options = { node: "a", nodes: ["a"], timeout: "1 minute" } as const
 const length = 200
 
-it.scopedLive.each(
+it.live.each(
   [
     ["Raft", Raft.layer(options)] as const,
     ...inSoak(["Multi-Paxos", MultiPaxos.layer(options)] as const)
@@ -56,7 +56,7 @@ it.scopedLive.each(
 
       const count = (replica: typeof before) => replica.read((count) => count, { level: "stale" })
       const scope = yield* Scope.make()
-      const after = yield* Scope.extend(start("after"), scope)
+      const after = yield* Scope.provide(start("after"), scope)
       const seen = new Set<number>()
       for (let now = yield* count(after); now < length && seen.size < 10; now = yield* count(after)) {
         seen.add(now)

@@ -7,7 +7,7 @@ import { cluster, names, until } from "../../sums.js"
 import { going, quiet } from "../../support.js"
 
 describe.each(names)("over %s", (name) => {
-  it.scoped.each([["a snapshot", 4], ["the log", 4_096]] as const)(
+  it.effect.each([["a snapshot", 4], ["the log", 4_096]] as const)(
     "law: a blank member that catches up from %s reports a problem until it has the state",
     ([, snapshotEvery]) =>
       quiet(going(
@@ -28,7 +28,7 @@ describe.each(names)("over %s", (name) => {
       ))
   )
 
-  it.scoped("members that restart before the first command become ready", () =>
+  it.effect("members that restart before the first command become ready", () =>
     quiet(going(
       Effect.gen(function*() {
         const { nodes, start, statuses, stop } = yield* cluster(name, [{}, {}, {}])

@@ -19,7 +19,7 @@ describe("a replica that stops", () => {
           Effect.gen(function*() {
             const raft = Raft.layer({ ...alone, snapshotEvery: 2, pagedImageBytes: 64 })
             const node = yield* (yield* Nodes.make()).start("a", Layer.provide(store, raft))
-            yield* node.run(Effect.zipRight(fill(8), KeyValue.list("", { limit: 1 })))
+            yield* node.run(Effect.andThen(fill(8), KeyValue.list("", { limit: 1 })))
             return yield* node.stop
           }),
           seed

@@ -3,7 +3,6 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
@@ -73,7 +72,7 @@ type Replica = ReplicatedStateMachine.Replica<PersistentMap<string>, ReadonlyArr
 
 const until = <E>(what: string, isDone: Effect.Effect<boolean, E>) =>
   Effect.repeat(Effect.delay(isDone, 20), { until: (done) => done }).pipe(
-    Effect.timeoutFail({ duration: "1 minute", onTimeout: () => `never: ${what}` })
+    Effect.timeoutOrElse({ duration: "1 minute", orElse: () => Effect.fail(`never: ${what}`) })
   )
 
 /** A cluster with a large state, and the counts that it has acknowledged. */
@@ -101,12 +100,12 @@ const clusterOf = (algorithm: Algorithm, nodes: ReadonlyArray<string>, seed = 1)
       Layer.provide(FaultInjection.layer({ choice: Choice.random(seed) }), Network.layerMemory({ serialise: true }))
     )
     const lines: Array<string> = []
-    const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => void lines.push(String(message))))
+    const logger = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
     const scope = yield* Effect.scope
-    const running = new Map<string, { readonly replica: Replica; readonly scope: Scope.CloseableScope }>()
+    const running = new Map<string, { readonly replica: Replica; readonly scope: Scope.Closeable }>()
     const start = (node: string, members = nodes) =>
       Effect.gen(function*() {
-        const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)
+        const own = yield* Scope.fork(scope, "sequential")
         const options = { node, nodes: members, snapshotEvery: 4, pagedImageBytes: 1_000, loadedStateBytes: 0 }
         const layer = algorithm({ ...options, timeout: "1 minute" }).pipe(
           Layer.provide(Layer.succeedContext(Context.add(network, Storage.Storage, storage)))
@@ -115,7 +114,7 @@ const clusterOf = (algorithm: Algorithm, nodes: ReadonlyArray<string>, seed = 1)
           Layer.build(layer),
           (consensus) => Context.get(consensus, ReplicatedStateMachine.Consensus).replicate(counters)
         ).pipe(
-          Scope.extend(own),
+          Scope.provide(own),
           Effect.provide(logger),
           Effect.onError(() => Scope.close(own, Exit.void))
         )
@@ -137,7 +136,7 @@ const clusterOf = (algorithm: Algorithm, nodes: ReadonlyArray<string>, seed = 1)
     yield* count("a", ...keys)
     // the next image is due when the commands have had the size of the last one
     const isPaged = Effect.sync(() => nodes.every((node) => pagesOf(node).length > 5))
-    yield* until("pages", Effect.zipRight(count("a", keys[0]!), isPaged))
+    yield* until("pages", Effect.andThen(count("a", keys[0]!), isPaged))
     yield* Effect.sleep(500)
     return {
       at,
@@ -149,7 +148,7 @@ const clusterOf = (algorithm: Algorithm, nodes: ReadonlyArray<string>, seed = 1)
       setFaults: Context.get(network, FaultInjection.FaultInjection).setFaults,
       /** The pages that all members have. */
       shared: () => pagesOf("a").filter((name) => nodes.every((node) => pagesOf(node).includes(name))),
-      kill: (node: string) => Effect.zipRight(Effect.sync(() => disk.crash(NodeId.make(node))), stop(node)),
+      kill: (node: string) => Effect.andThen(Effect.sync(() => disk.crash(NodeId.make(node))), stop(node)),
       flip: (node: string, name: PageName) => {
         stores.get(node)!.readUnchecked(name).bytes[0]! ^= 4
         flipped.add(node + name)
@@ -220,7 +219,7 @@ describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
                   ? cluster.at(node).read((map) => [...map].length, { level: "stale" })
                   : Effect.void
                 yield* Effect.timeoutOption(finding, one([1, 10, 30, 100]))
-                if (one([true, false])) yield* Effect.zipRight(cluster.kill(node), cluster.start(node))
+                if (one([true, false])) yield* Effect.andThen(cluster.kill(node), cluster.start(node))
               }
               yield* cluster.count(one(nodes), ...one([keys, [one(keys)]]))
               for (const node of nodes) yield* cluster.check(node)
@@ -302,7 +301,7 @@ describe.each(logs.filter(([name]) => isSoak || name === "Multi-Paxos"))(
         yield* read(() => {})
         assert.isUndefined((yield* status).repair)
         const count = Effect.map(new KeyListing(read).list(""), (page) => page.count)
-        assert.strictEqual(yield* Effect.catchAllDefect(count, (defect) => Effect.succeed(String(defect))), keys.length)
+        assert.strictEqual(yield* Effect.catchDefect(count, (defect) => Effect.succeed(String(defect))), keys.length)
         assert.isTrue(isRepaired(yield* status))
       })))
 

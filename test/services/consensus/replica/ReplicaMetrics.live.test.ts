@@ -1,8 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Metric from "effect/Metric"
-import * as MetricState from "effect/MetricState"
 import { render } from "synod/cluster/http/prometheus"
 import * as Network from "synod/network/Network"
 import { nodeFamilies } from "synod/server/monitoring/metrics"
@@ -10,23 +8,25 @@ import * as ReplicaMetrics from "synod/services/consensus/ReplicaMetrics"
 import { KeyValue } from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
+import * as OldMetric from "../../../old/Metric.js"
+import * as OldMetricState from "../../../old/MetricState.js"
 import { temporary } from "../../../storage/support.js"
 import { quiet } from "../../support.js"
 
 /** The values of a metric by their tags. */
 const valuesOf = (name: string) =>
   new Map(
-    Metric.unsafeSnapshot().filter(({ metricKey }) => metricKey.name === name).map(({ metricKey, metricState }) => [
+    OldMetric.unsafeSnapshot().filter(({ metricKey }) => metricKey.name === name).map(({ metricKey, metricState }) => [
       metricKey.tags.map(({ key, value }) => `${key}=${value}`).toSorted().join(),
-      MetricState.isGaugeState(metricState)
+      OldMetricState.isGaugeState(metricState)
         ? metricState.value
-        : MetricState.isCounterState(metricState)
+        : OldMetricState.isCounterState(metricState)
         ? metricState.count
         : NaN
     ])
   )
 
-it.scopedLive("a replica has metrics of Effect, and the same ones for Prometheus", () =>
+it.live("a replica has metrics of Effect, and the same ones for Prometheus", () =>
   quiet(Effect.gen(function*() {
     const directory = yield* temporary
     const replica = Effect.map(KeyValue, ({ replica }) => replica)

@@ -1,6 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
-import * as Chunk from "effect/Chunk"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -16,19 +15,20 @@ import * as KeyValue from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
+import * as OldCause from "../../../old/Cause.js"
 import { going, names } from "../../support.js"
 
 /** Accounts by Schemas: commands and results are unions, the state is a record. */
 class Accounts extends ReplicatedStateMachine.Tag<Accounts>()("Accounts", {
-  command: Schema.Union(
+  command: Schema.Union([
     Schema.TaggedStruct("Deposit", { name: Schema.String, amount: Schema.Int }),
     Schema.TaggedStruct("Withdraw", { name: Schema.String, amount: Schema.Int })
-  ),
-  result: Schema.Union(
+  ]),
+  result: Schema.Union([
     Schema.TaggedStruct("Done", { balance: Schema.Int }),
     Schema.TaggedStruct("Refused", { missing: Schema.Int })
-  ),
-  state: Schema.Record({ key: Schema.String, value: Schema.Int }),
+  ]),
+  state: Schema.Record(Schema.String, Schema.Int),
   initial: {},
   apply: (accounts, command) => {
     const balance = accounts[command.name] ?? 0
@@ -66,7 +66,7 @@ const cluster = Effect.gen(function*() {
 })
 
 describe("ReplicatedStateMachine", () => {
-  it.scoped("a custom machine with Schemas for commands, results and state gives the same answers at every node", () =>
+  it.effect("a custom machine with Schemas for commands, results and state gives the same answers at every node", () =>
     going(Effect.gen(function*() {
       const [a, b, c] = yield* cluster
       expect(yield* a!.propose({ _tag: "Deposit", name: "alice", amount: 10 })).toEqual({ _tag: "Done", balance: 10 })
@@ -75,13 +75,13 @@ describe("ReplicatedStateMachine", () => {
       expect(yield* b!.read((accounts) => accounts["alice"])).toBe(7)
     })))
 
-  it.scoped("law: an error of apply is the caller's defect, changes nothing, and all replicas continue", () =>
+  it.effect("law: an error of apply is the caller's defect, changes nothing, and all replicas continue", () =>
     going(Effect.gen(function*() {
       const replicas = yield* cluster
       const [a, b] = replicas
       yield* a!.propose({ _tag: "Deposit", name: "alice", amount: 10 })
       const exit = yield* Effect.exit(b!.propose({ _tag: "Deposit", name: "alice", amount: -1 }))
-      const defect = Exit.isFailure(exit) ? Option.getOrThrow(Cause.dieOption(exit.cause)) : undefined
+      const defect = Exit.isFailure(exit) ? Option.getOrThrow(OldCause.dieOption(exit.cause)) : undefined
       expect(defect).toBeInstanceOf(ReplicatedStateMachine.ApplyFailed)
       expect((defect as Error).message).toBe("apply threw: Error: a deposit is not negative")
       for (const replica of replicas) {
@@ -90,23 +90,23 @@ describe("ReplicatedStateMachine", () => {
       }
     })))
 
-  it.scoped("law: a function that throws during a read is a defect of the reader, and an invalid command one of its caller", () =>
+  it.effect("law: a function that throws during a read is a defect of the reader, and an invalid command one of its caller", () =>
     going(Effect.gen(function*() {
       const [a] = yield* cluster
       const thrown = yield* Effect.exit(a!.read(() => {
         throw new Error("mine")
       }))
-      expect(Exit.isFailure(thrown) && Cause.isDie(thrown.cause)).toBe(true)
+      expect(Exit.isFailure(thrown) && Cause.hasDies(thrown.cause)).toBe(true)
       const wrong = yield* Effect.exit(
         a!.propose(
           { _tag: "Deposit", name: 3, amount: 1 } as unknown as { _tag: "Deposit"; name: string; amount: number }
         )
       )
-      expect(Exit.isFailure(wrong) && Cause.isDie(wrong.cause)).toBe(true)
+      expect(Exit.isFailure(wrong) && Cause.hasDies(wrong.cause)).toBe(true)
       expect(yield* a!.propose({ _tag: "Deposit", name: "x", amount: 1 })).toEqual({ _tag: "Done", balance: 1 })
     })))
 
-  it.scoped("law: replaying the log, and starting from any snapshot, restores the state", () =>
+  it.effect("law: replaying the log, and starting from any snapshot, restores the state", () =>
     going(Effect.gen(function*() {
       const replicas = yield* cluster
       const [a] = replicas
@@ -119,10 +119,10 @@ describe("ReplicatedStateMachine", () => {
       for (const replica of replicas) expect(yield* replica.read(total)).toBe(820)
     })))
 
-  it.scoped("law: the synchronous functions give the same answers as the effects, and the numbers of commands have no gap", () =>
+  it.effect("law: the synchronous functions give the same answers as the effects, and the numbers of commands have no gap", () =>
     going(Effect.gen(function*() {
       const [a] = yield* cluster
-      const results = yield* Effect.async<ReadonlyArray<unknown>>((resume) => {
+      const results = yield* Effect.callback<ReadonlyArray<unknown>>((resume) => {
         const seen: Array<unknown> = []
         const note = (outcome: Exit.Exit<unknown, unknown>) => {
           seen.push(Exit.isSuccess(outcome) ? outcome.value : outcome.cause)
@@ -138,14 +138,14 @@ describe("ReplicatedStateMachine", () => {
         6
       ])
       const applied = yield* Stream.runCollect(Stream.take(a!.watch({ from: 1 }), 3))
-      expect(Chunk.toReadonlyArray(applied).map(({ result, revision }) => [revision, result])).toEqual([
+      expect(applied.map(({ result, revision }) => [revision, result])).toEqual([
         [1, { _tag: "Done", balance: 1 }],
         [2, { _tag: "Done", balance: 3 }],
         [3, { _tag: "Done", balance: 6 }]
       ])
     })))
 
-  it.scopedLive("two machines of a node keep their journals in one folder, and both recover", () =>
+  it.live("two machines of a node keep their journals in one folder, and both recover", () =>
     Effect.gen(function*() {
       const directory = yield* Effect.acquireRelease(
         Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "synod-machines-"))),
@@ -168,7 +168,7 @@ describe("ReplicatedStateMachine", () => {
       expect(found).toEqual([10, Option.some("blue")])
     }))
 
-  it.scoped("a machine that already runs at this node is refused with a typed error", () =>
+  it.effect("a machine that already runs at this node is refused with a typed error", () =>
     Effect.gen(function*() {
       const ground = yield* Layer.build(Layer.merge(Network.layerMemory(), Storage.layerMemory))
       const raft = Layer.provide(Raft.layer({ node: "a", nodes: names }), Layer.succeedContext(ground))

@@ -10,6 +10,7 @@ import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
+import * as OldSchema from "../../../old/Schema.js"
 import type { Algorithm } from "../../support.js"
 import { going } from "../../support.js"
 
@@ -21,11 +22,11 @@ const algorithms: ReadonlyArray<readonly [string, Algorithm]> = [
 const states = [0, "", false, null, undefined] as const
 
 describe.each(algorithms)("a machine over %s", (_, algorithm) => {
-  it.scoped.each(states)(
+  it.effect.each(states)(
     "starts with the state %o, can return to it, and has it after a restart",
     (empty) =>
       going(Effect.gen(function*() {
-        const state = Schema.Union(Schema.Literal(0, "", false, null, "full"), Schema.Undefined)
+        const state = Schema.Union([OldSchema.Literal(0, "", false, null, "full"), Schema.Undefined])
         const machine = ReplicatedStateMachine.machine("any", {
           command: state,
           result: state,

@@ -3,12 +3,9 @@ import { afterAll, describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as HashMap from "effect/HashMap"
 import * as Layer from "effect/Layer"
-import * as Metric from "effect/Metric"
-import * as MetricState from "effect/MetricState"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -29,6 +26,8 @@ import { Consensus, machine } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
 import { kindOf, observed } from "../../../network/codec/values.js"
 import { logged } from "../../../network/logged.js"
+import * as OldMetric from "../../../old/Metric.js"
+import * as OldMetricState from "../../../old/MetricState.js"
 import { inSoak, scaled } from "../../../scale.js"
 import { going } from "../../support.js"
 
@@ -58,11 +57,11 @@ const cluster = <S, C, R>(
     const lines: Array<string> = []
     const ground = yield* Layer.build(Layer.merge(Network.layerMemory({ serialise: true }), Storage.layerMemory))
     const [scope, engine] = [yield* Effect.scope, MemoryLog.make()]
-    const scopes = new Map<string, Scope.CloseableScope>()
+    const scopes = new Map<string, Scope.Closeable>()
     const start = (node = "a"): Effect.Effect<Replica<S, C, R>, unknown> =>
       Effect.gen(function*() {
         yield* Scope.close(scopes.get(node) ?? (yield* Scope.make()), Exit.void)
-        const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)
+        const own = yield* Scope.fork(scope, "sequential")
         scopes.set(node, own)
         const layer = layerOf(
           algorithm,
@@ -70,7 +69,7 @@ const cluster = <S, C, R>(
           engine
         )
         const context = yield* Layer.buildWithScope(Layer.provide(layer, Layer.succeedContext(ground)), own)
-        return yield* Scope.extend(Context.get(context, Consensus).replicate(of), own)
+        return yield* Scope.provide(Context.get(context, Consensus).replicate(of), own)
       }).pipe(Effect.provide(logged(lines)))
     return { lines, start }
   })
@@ -100,32 +99,32 @@ const verdictOf = <A, E>(proposal: Effect.Effect<A, E>): Effect.Effect<string> =
     Exit.match({ onSuccess: () => "executed", onFailure: (cause) => (Cause.squash(cause) as Error).message })
   )
 
-const repeated = <A, E>(count: number, effect: Effect.Effect<A, E>) => Effect.repeatN(effect, count - 1)
+const repeated = <A, E>(count: number, effect: Effect.Effect<A, E>) => Effect.repeat(effect, { times: count - 1 })
 
 const whole = <S>(state: S): S => state
 
 /** The number of snapshots in this process. */
-const snapshots = Effect.map(Metric.snapshot, (all) => {
+const snapshots = Effect.map(OldMetric.snapshot, (all) => {
   const state = all.find(({ metricKey }) => metricKey.name === "synod_snapshot_seconds")?.metricState
-  return MetricState.isHistogramState(state) ? state.count : 0
+  return OldMetricState.isHistogramState(state) ? state.count : 0
 })
 
 interface Link {
   readonly next: Link | null
 }
-const Link: Schema.Schema<Link> = Schema.Struct({ next: Schema.NullOr(Schema.suspend(() => Link)) })
+const Link: Schema.Codec<Link> = Schema.Struct({ next: Schema.NullOr(Schema.suspend(() => Link)) })
 
 const Mistakes = Schema.Struct({
   count: Schema.Int,
   last: Schema.String,
-  left: Schema.optional(Schema.NonNegativeInt),
-  stock: Schema.HashMap({ key: Schema.String, value: Schema.NonNegativeInt }),
+  left: Schema.optional(Schema.Natural),
+  stock: Schema.HashMap(Schema.String, Schema.Natural),
   list: Link
 })
 
 const mistakes = machine("mistakes", {
-  command: Schema.Literal("count", "undefined", "repair", "negative", "deep", "result", "negative result"),
-  result: Schema.NonNegativeInt,
+  command: Schema.Literals(["count", "undefined", "repair", "negative", "deep", "result", "negative result"]),
+  result: Schema.Natural,
   state: Mistakes,
   initial: { count: 0, last: "", stock: HashMap.empty(), list: { next: null } },
   apply: (state, command) => {
@@ -232,7 +231,7 @@ describe("values", () => {
 
   it.effect("drafts of a series keep a command that fails apart, and pages keep what an unchecked one has stored", () =>
     story(Effect.gen(function*() {
-      const Account = Schema.Struct({ cents: Schema.NonNegativeInt, note: Schema.String })
+      const Account = Schema.Struct({ cents: Schema.Natural, note: Schema.String })
       const accountOf = (i: number) => ({
         cents: i === 7 || i === 9 ? -i : i,
         note: i === 13 ? undefined as never : "x".repeat(i === 9 ? 5_000 : 50)
@@ -302,7 +301,7 @@ describe("values", () => {
       }))
       const replica = yield* start()
       const command = { items: ["first"], password: "secret" }
-      const outcome = yield* Effect.async<{ items: Array<string> }, unknown>((resume) => {
+      const outcome = yield* Effect.callback<{ items: Array<string> }, unknown>((resume) => {
         replica.unsafePropose(command, resume)
         command.items.push("by the caller")
       })

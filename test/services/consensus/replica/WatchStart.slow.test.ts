@@ -17,18 +17,18 @@ const watch = (replica) =>
   Effect.gen(function*() {
     const seen = []
     const watching = Stream.runForEach(replica.watch(), ({ revision }) => Effect.sync(() => seen.push(revision)))
-    yield* Effect.fork(Effect.mapError(watching, ({ _tag }) => seen.push(_tag)))
+    yield* Effect.forkChild(Effect.mapError(watching, ({ _tag }) => seen.push(_tag)))
     return yield* Effect.as(Effect.sleep(1), seen)
   })
 
-const propose = (nodes) => Effect.suspend(() => Effect.zipRight(nodes.at("b").propose(""), Effect.sleep(3_000)))
+const propose = (nodes) => Effect.suspend(() => Effect.andThen(nodes.at("b").propose(""), Effect.sleep(3_000)))
 
 for (const foundation of ["Raft", "Multi-Paxos"]) {
   storyOn(foundation)("a watch begins after an installed snapshot, and an earlier one fails", function*(nodes) {
     yield* Effect.all([nodes.startAll(() => counter), nodes.stop("c"), nodes.wipe("c")])
     // after a long log and a clean stop, the others no longer have the first entries
     for (let i = 0; i < 150; i++) yield* nodes.at("a").propose(i < 50 ? "-".repeat(50_000) : "")
-    for (const node of ["a", "b"]) yield* Effect.zipRight(nodes.restart(node, counter), Effect.sleep(2_000))
+    for (const node of ["a", "b"]) yield* Effect.andThen(nodes.restart(node, counter), Effect.sleep(2_000))
     nodes.link.delay = (_, to) => to === "c" ? Infinity : 0
     const early = yield* watch(yield* nodes.start("c", counter))
     nodes.link.delay = () => 0

@@ -12,7 +12,7 @@ import { authority, loopback, member, stranger } from "../../../network/certific
 /** A server that offers TLS as PostgreSQL does, and says nothing else. Succeeds with its port. */
 const listening = Effect.map(
   Effect.acquireRelease(
-    Effect.async<Net.Server>((resume) => {
+    Effect.callback<Net.Server>((resume) => {
       const server: Net.Server = Net.createServer((socket) =>
         socket.on("error", () => {}).once("data", () => {
           socket.write("S")
@@ -25,7 +25,7 @@ const listening = Effect.map(
   (server) => (server.address() as Net.AddressInfo).port
 )
 
-it.scopedLive.each([
+it.live.each([
   { tls: { ca: "ca.pem" }, says: "tls.ca has no certificate" },
   { tls: { ca: authority, cert: "a.pem", key: member.key }, says: "tls.cert has no certificate" },
   { tls: { ca: authority, cert: member.cert, key: member.key.slice(0, 80) }, says: "tls.key has no private key" },
@@ -45,7 +45,7 @@ it.scopedLive.each([
     expect(yield* Effect.flip(Layer.build(postgres))).toMatchObject(refused)
   }))
 
-it.scopedLive("an empty authority is refused, and does not stand for those of the machine", () =>
+it.live("an empty authority is refused, and does not stand for those of the machine", () =>
   Effect.gen(function*() {
     const [port, tls] = [yield* listening, { ca: "" }]
     const etcd = EtcdLog.layer({ endpoints: `https://127.0.0.1:${port}`, tls })

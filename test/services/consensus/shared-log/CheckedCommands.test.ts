@@ -12,10 +12,10 @@ const machine = ReplicatedStateMachine.machine("note", {
   apply: (_, isWrong) => [isWrong ? undefined as never : "right", null]
 })
 
-class Note extends Context.Tag("Note")<Note, ReplicatedStateMachine.Replica<string, boolean, null>>() {}
+class Note extends Context.Service<Note, ReplicatedStateMachine.Replica<string, boolean, null>>()("Note") {}
 
 const layerOf = (engine: MemoryLog.MemoryLog, node: string) =>
-  Layer.scoped(Note, Effect.flatMap(ReplicatedStateMachine.Consensus, ({ replicate }) => replicate(machine))).pipe(
+  Layer.effect(Note, Effect.flatMap(ReplicatedStateMachine.Consensus, ({ replicate }) => replicate(machine))).pipe(
     Layer.provide(LogConsensus.layer({ node, cluster: "test" })),
     Layer.provide(Layer.succeed(SharedLog.SharedLog, engine.connect(node)))
   )

@@ -30,6 +30,7 @@ import {
 import { direct, type Transport } from "../../../../src/services/consensus/internal/shared-log/etcd/transport.js"
 import { loopback } from "../../../network/certificates.js"
 import { logged } from "../../../network/logged.js"
+import * as OldStream from "../../../old/Stream.js"
 import { type EtcdServer, etcdServer, isInstalled } from "./etcdServer.js"
 import { readAll } from "./laws.js"
 
@@ -74,7 +75,7 @@ const proxyOf = (target: number) =>
       })
     })
     yield* Effect.acquireRelease(
-      Effect.async<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
+      Effect.callback<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
       () => Effect.sync(() => void server.close())
     )
     const untilGrpc = (log: Log) =>
@@ -92,11 +93,11 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
   let shared: EtcdServer
   const scope = Effect.runSync(Scope.make())
   beforeAll(async () => {
-    shared = await Effect.runPromise(Scope.extend(etcdServer(), scope))
+    shared = await Effect.runPromise(Scope.provide(etcdServer(), scope))
   })
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
 
-  it.scopedLive("law: a transaction has the same result as through the gateway", () =>
+  it.live("law: a transaction has the same result as through the gateway", () =>
     Effect.gen(function*() {
       const send = yield* grpcTo(shared.url)
       const leases = ["9223372036854775807", "-5"]
@@ -136,7 +137,7 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
       expect(yield* run(send)).toEqual(expected)
     }))
 
-  it.scopedLive("refusals have the status and the text of the gateway, also over TLS", () =>
+  it.live("refusals have the status and the text of the gateway, also over TLS", () =>
     Effect.gen(function*() {
       const { url } = yield* etcdServer(["--max-request-bytes=100000"], true)
       const secure = yield* grpcTo(url, { ca: loopback.cert })
@@ -162,7 +163,7 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
     }))
 
   for (const answers of ["broken", "dropped"] as const) {
-    it.scopedLive(`an append whose answer is ${answers} is written once, and the log returns to gRPC`, () =>
+    it.live(`an append whose answer is ${answers} is written once, and the log returns to gRPC`, () =>
       Effect.gen(function*() {
         const proxy = yield* proxyOf(shared.port)
         const log = yield* open({ endpoints: proxy.url, timeout: "12 seconds" }, answers)
@@ -179,13 +180,13 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
       }))
   }
 
-  it.scopedLive("no request uses the gateway of an endpoint that answers gRPC", () =>
+  it.live("no request uses the gateway of an endpoint that answers gRPC", () =>
     Effect.gen(function*() {
       const proxy = yield* proxyOf(shared.port)
       const options = { endpoints: proxy.url, timeout: "2 minutes" } as const
       const [log, other] = [yield* open(options, "all"), yield* open(options, "all")]
       yield* other.append([bytes("1")])
-      const news = yield* Stream.toQueueOfElements(log.news, { capacity: 64 })
+      const news = yield* OldStream.toQueueOfElements(log.news, { capacity: 64 })
       yield* news.take
       yield* other.append([bytes("2")])
       yield* Effect.repeat(news.take, { until: (exit) => Exit.isSuccess(exit) && exit.value === 2 })
@@ -193,7 +194,7 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
       expect(proxy.gateway).toBe(0)
     }))
 
-  it.scopedLive("an endpoint without gRPC is used through its gateway, and reported once", () =>
+  it.live("an endpoint without gRPC is used through its gateway, and reported once", () =>
     Effect.gen(function*() {
       const proxy = yield* proxyOf(shared.port)
       proxy.isRefusing = true
@@ -207,7 +208,7 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
       yield* proxy.untilGrpc(log)
     }))
 
-  it.scopedLive("no gRPC is tried if it is turned off, or if the endpoint has a user", () =>
+  it.live("no gRPC is tried if it is turned off, or if the endpoint has a user", () =>
     Effect.gen(function*() {
       const proxy = yield* proxyOf(shared.port)
       const log = yield* open({ endpoints: proxy.url, grpc: false }, "off")
@@ -220,7 +221,7 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
   it.live("an append after the log was closed is interrupted, and writes nothing", () =>
     Effect.gen(function*() {
       const closed = yield* Effect.scoped(open({ endpoints: shared.url }, "closed"))
-      expect(Exit.isInterrupted(yield* Effect.exit(closed.append([bytes("1")])))).toBe(true)
+      expect(Exit.hasInterrupts(yield* Effect.exit(closed.append([bytes("1")])))).toBe(true)
       expect(yield* Effect.scoped(Effect.flatMap(open({ endpoints: shared.url }, "closed"), readAll))).toEqual([])
     }))
 })

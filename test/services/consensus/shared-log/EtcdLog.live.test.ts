@@ -1,13 +1,12 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
-import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
@@ -18,6 +17,9 @@ import type { LogError } from "synod/services/consensus/SharedLogError"
 import * as EtcdLog from "synod/services/EtcdLog"
 import { loopback } from "../../../network/certificates.js"
 import { freePort } from "../../../network/support.js"
+import * as OldClock from "../../../old/Clock.js"
+import * as OldEffect from "../../../old/Effect.js"
+import * as OldStream from "../../../old/Stream.js"
 import { inSoak, sized } from "../../../scale.js"
 import { type EtcdServer, etcdServer, isInstalled } from "./etcdServer.js"
 import { laws, readAll } from "./laws.js"
@@ -36,7 +38,7 @@ const dataOf = (entries: ReadonlyArray<readonly [number, string]>) => entries.ma
 /** Listens until the Scope closes. Succeeds with the port. */
 const listen = (server: Net.Server) =>
   Effect.acquireRelease(
-    Effect.async<number>((resume) => {
+    Effect.callback<number>((resume) => {
       server.listen(0, "127.0.0.1", () => resume(Effect.succeed((server.address() as Net.AddressInfo).port)))
     }),
     () => Effect.sync(() => void server.close())
@@ -105,7 +107,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
   let shared: EtcdServer
   const scope = Effect.runSync(Scope.make())
   beforeAll(async () => {
-    shared = await Effect.runPromise(Scope.extend(etcdServer(), scope))
+    shared = await Effect.runPromise(Scope.provide(etcdServer(), scope))
   })
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
 
@@ -113,7 +115,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
     laws(
       grpc ? "etcd" : "etcd's gateway",
       (law, test) =>
-        it.scopedLive(law, () =>
+        it.live(law, () =>
           Effect.suspend(() =>
             test({
               connect: connect({ endpoints: shared.url, grpc }),
@@ -123,19 +125,19 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
     )
   }
 
-  it.scopedLive("works with the HttpClient of the application", () =>
+  it.live("works with the HttpClient of the application", () =>
     Effect.gen(function*() {
       const engine = Layer.provide(EtcdLog.layerWithoutClient({ endpoints: shared.url }), NodeHttpClient.layerUndici)
       const log = yield* Context.get(yield* Layer.build(engine), SharedLog).open("own client")
       const other = yield* open({ endpoints: shared.url }, "own client")
-      const heard = yield* Effect.fork(Stream.runHead(Stream.filter(log.news, (position) => position === 2)))
+      const heard = yield* Effect.forkChild(Stream.runHead(Stream.filter(log.news, (position) => position === 2)))
       yield* log.append([bytes("1")])
       yield* other.append([bytes("2")])
       expect(yield* Fiber.join(heard)).toEqual(Option.some(2))
       expect(yield* readAll(log)).toHaveLength(2)
     }))
 
-  it.scopedLive("a proxy receives the path, the user and the password of the endpoint", () =>
+  it.live("a proxy receives the path, the user and the password of the endpoint", () =>
     Effect.gen(function*() {
       const seen: Array<unknown> = []
       const proxy = Http.createServer(({ headers, url }, response) => {
@@ -146,14 +148,14 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(seen).toEqual([["/etcd/version", `Basic ${btoa("shop:p@ss")}`]])
     }))
 
-  it.scopedLive("a busy writer leaves out news, and reports its last batch afterwards", () =>
+  it.live("a busy writer leaves out news, and reports its last batch afterwards", () =>
     Effect.gen(function*() {
-      const stopped = Clock.make() // so every append comes shortly after the first one
+      const stopped = OldClock.make() // so every append comes shortly after the first one
       stopped.unsafeCurrentTimeNanos = () => 0n
-      const log = yield* Effect.withClock(open({ endpoints: shared.url }, "busy"), stopped)
+      const log = yield* OldEffect.withClock(open({ endpoints: shared.url }, "busy"), stopped)
       const other = yield* open({ endpoints: shared.url }, "busy")
       yield* log.append([bytes("1")])
-      const news = yield* Stream.toQueueOfElements(other.news, { capacity: 64 })
+      const news = yield* OldStream.toQueueOfElements(other.news, { capacity: 64 })
       // the keys before and after its own are two watches, and each begins with the head
       expect([yield* news.take, yield* news.take]).toEqual([Exit.succeed(1), Exit.succeed(1)])
       const revisionOf = (name: string) =>
@@ -168,7 +170,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(yield* revisionOf("news")).toBeGreaterThan(yield* revisionOf("head"))
     }))
 
-  it.scopedLive("requests go to the member that leads", () =>
+  it.live("requests go to the member that leads", () =>
     Effect.gen(function*() {
       const [follower, leader] = [yield* member(shared.url, "1"), yield* member(shared.url, "2")]
       const log = yield* open({ endpoints: [follower.url, leader.url] }, "led")
@@ -178,7 +180,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(follower.requests).toBe(before)
     }))
 
-  it.scopedLive("an append whose answer is lost is repeated at another member, and written once", () =>
+  it.live("an append whose answer is lost is repeated at another member, and written once", () =>
     Effect.gen(function*() {
       const proxy = yield* losing(shared.port)
       const log = yield* open({ endpoints: [proxy.url, shared.url] }, "lost answers")
@@ -190,7 +192,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(dataOf(yield* readAll(log))).toEqual(["1", "2", "3"])
     }))
 
-  it.scopedLive("an append without an answer fails with LogOutcomeUnknown, and an unreachable server gives LogUnavailable", () =>
+  it.live("an append without an answer fails with LogOutcomeUnknown, and an unreachable server gives LogUnavailable", () =>
     Effect.gen(function*() {
       const proxy = yield* losing(shared.port)
       const log = yield* open({ endpoints: proxy.url, timeout: "1 second" }, "no answers")
@@ -203,7 +205,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(yield* refusalOf({ endpoints: away })).toMatchObject({ _tag: "LogUnavailable" })
     }))
 
-  it.scopedLive("an append has an unknown outcome if only its repetition is answered, which finds another head", () =>
+  it.live("an append has an unknown outcome if only its repetition is answered, which finds another head", () =>
     Effect.gen(function*() {
       const proxy = yield* losing(shared.port)
       const log = yield* open({ endpoints: proxy.url, grpc: false }, "one answer") // one packet an answer
@@ -214,7 +216,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(dataOf(yield* readAll(yield* open({ endpoints: shared.url }, "one answer")))).toEqual(["1", "2"])
     }))
 
-  it.scopedLive("an append that used the last space of etcd is written once", () =>
+  it.live("an append that used the last space of etcd is written once", () =>
     Effect.gen(function*() {
       const proxy = yield* filling(shared.url)
       const log = yield* open({ endpoints: [proxy.url, shared.url] }, "repeated when full")
@@ -229,7 +231,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       const other = yield* open({ endpoints: shared.url }, "compacted when full")
       proxy.meanwhile = Effect.flatMap(
         other.head,
-        (position) => Effect.zipRight(other.snapshot.save({ position, pieces: Stream.empty }), other.compact(position))
+        (position) => Effect.andThen(other.snapshot.save({ position, pieces: Stream.empty }), other.compact(position))
       )
       expect(yield* Effect.flip(compacted.append([bytes("1")]))).toMatchObject({ _tag: "LogOutcomeUnknown" })
       proxy.meanwhile = Effect.void
@@ -239,7 +241,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
 
   for (const grpc of [...inSoak(true), false]) {
     const prefix = grpc ? "gRPC" : "the gateway"
-    it.scopedLive(`a connection to ${prefix} that breaks in any phase loses nothing, and writes nothing twice`, () =>
+    it.live(`a connection to ${prefix} that breaks in any phase loses nothing, and writes nothing twice`, () =>
       Effect.suspend(() =>
         everyPhase(
           shared.port,
@@ -248,7 +250,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       ))
   }
 
-  it.scopedLive("confirmed entries survive SIGKILL, in order and without duplicates, and clients reconnect by themselves", () =>
+  it.live("confirmed entries survive SIGKILL, in order and without duplicates, and clients reconnect by themselves", () =>
     Effect.gen(function*() {
       const { kill, start, url } = yield* etcdServer()
       const log = yield* open({ endpoints: url })
@@ -260,9 +262,9 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
           for (let i = 0;; i++) {
             if (isDone) return
             const data = `${name}${i}`
-            const answer = yield* Effect.either(log.append([bytes(data)]))
-            if (Either.isRight(answer)) confirmed.push(data)
-            else if (Either.merge(answer)._tag === "LogOutcomeUnknown") possible.add(data)
+            const answer = yield* Effect.result(log.append([bytes(data)]))
+            if (Result.isSuccess(answer)) confirmed.push(data)
+            else if (Result.merge(answer)._tag === "LogOutcomeUnknown") possible.add(data)
             else yield* Effect.sleep(20)
           }
         })
@@ -290,7 +292,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       }
     }))
 
-  it.scopedLive("a reader detects that etcd has lost confirmed entries", () =>
+  it.live("a reader detects that etcd has lost confirmed entries", () =>
     Effect.gen(function*() {
       const { kill, start, url, wipe } = yield* etcdServer()
       const [writer, reader] = [yield* open({ endpoints: url }), yield* open({ endpoints: url })]
@@ -307,7 +309,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       for (const failure of failures) expect(failure).toMatchObject({ _tag: "LogWentBack", seen: 2, head: 0 })
     }))
 
-  it.scopedLive("the rights of users apply, and tokens are renewed", () =>
+  it.live("the rights of users apply, and tokens are renewed", () =>
     Effect.gen(function*() {
       const { ask, url } = yield* etcdServer(["--bcrypt-cost", "4"])
       const key = Buffer.from("own/").toString("base64")
@@ -335,7 +337,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(yield* readAll(log)).toHaveLength(3)
     }))
 
-  it.scopedLive("the server's certificate must be trusted", () =>
+  it.live("the server's certificate must be trusted", () =>
     Effect.gen(function*() {
       const { url } = yield* etcdServer([], true)
       expect(yield* refusalOf({ endpoints: url })).toMatchObject({ _tag: "LogRefused", reason: "Configuration" })
@@ -343,7 +345,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       yield* log.append([bytes("1")])
     }))
 
-  it.scopedLive("a server that is too old, or is not etcd, is refused", () =>
+  it.live("a server that is too old, or is not etcd, is refused", () =>
     Effect.gen(function*() {
       const answer = (status: number, body: string) =>
         Effect.map(

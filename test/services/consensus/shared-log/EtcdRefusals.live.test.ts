@@ -82,7 +82,7 @@ const refusals = {
 const refusing = ([status, body]: readonly [number, unknown]) =>
   Effect.map(
     Effect.acquireRelease(
-      Effect.async<Http.Server>((resume) => {
+      Effect.callback<Http.Server>((resume) => {
         const server = Http.createServer(({ url }, response) =>
           url === "/version" && typeof body === "object"
             ? response.end(JSON.stringify({ etcdserver: "3.6.6" }))
@@ -98,11 +98,11 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
   let shared: EtcdServer
   const scope = Effect.runSync(Scope.make())
   beforeAll(async () => {
-    shared = await Effect.runPromise(Scope.extend(etcdServer(), scope))
+    shared = await Effect.runPromise(Scope.provide(etcdServer(), scope))
   })
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
 
-  it.scopedLive("law: one member that serves is enough, whatever the others answer", () =>
+  it.live("law: one member that serves is enough, whatever the others answer", () =>
     Effect.gen(function*() {
       const others = yield* Effect.forEach(Object.values(refusals), refusing)
       for (const [seed, first] of others.entries()) {
@@ -113,12 +113,12 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
         const service = Context.get(yield* Layer.build(engine), SharedLog)
         // as many at once as there are endpoints
         const logs = yield* Effect.forEach(endpoints, () => service.open(`seed ${seed}`), { concurrency: "unbounded" })
-        yield* Effect.scoped(Effect.zipRight(logs[0]!.campaign("a"), logs[0]!.append([bytes("1")])))
+        yield* Effect.scoped(Effect.andThen(logs[0]!.campaign("a"), logs[0]!.append([bytes("1")])))
         expect(yield* readAll(logs[1]!)).toEqual([[1, "1"]])
       }
     }))
 
-  it.scopedLive("a cluster is unavailable, and does not refuse, while its other members are away", () =>
+  it.live("a cluster is unavailable, and does not refuse, while its other members are away", () =>
     Effect.gen(function*() {
       const away = `http://127.0.0.1:${yield* freePort}`
       const [learner, forbidding] = yield* Effect.forEach(
@@ -131,7 +131,7 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
       expect(yield* refusalOf({ endpoints: forbidding! })).toMatchObject({ _tag: "LogRefused", reason: "Permission" })
     }))
 
-  it.scopedLive("a log continues after an alarm for space was cleared", () =>
+  it.live("a log continues after an alarm for space was cleared", () =>
     Effect.gen(function*() {
       const { ask, url } = yield* etcdServer()
       const logs = [yield* open({ endpoints: url }), yield* open({ endpoints: url, grpc: false })]
@@ -139,7 +139,7 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
       const alarm = (action: string) =>
         ask("/v3/maintenance/alarm", { action, memberID: header.member_id, alarm: "NOSPACE" })
       yield* alarm("ACTIVATE")
-      const leading = yield* Effect.fork(Effect.scoped(logs[0]!.campaign("a")))
+      const leading = yield* Effect.forkChild(Effect.scoped(logs[0]!.campaign("a")))
       for (const log of logs) {
         expect(yield* Effect.flip(log.append([bytes("lost")]))).toMatchObject({ _tag: "LogUnavailable" })
       }
@@ -149,7 +149,7 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
       expect(yield* readAll(logs[0]!)).toEqual([[1, "kept"], [2, "kept"]])
     }))
 
-  it.scopedLive("a log continues after its password and its role were restored, also with a JWT", () =>
+  it.live("a log continues after its password and its role were restored, also with a JWT", () =>
     Effect.gen(function*() {
       const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2_048 })
       const path = yield* filesOf({ key: String(privateKey.export({ type: "pkcs1", format: "pem" })) })
@@ -177,7 +177,7 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
       yield* refused("Permission")
       const heard = yield* Effect.forEach(
         logs,
-        (log) => Effect.fork(Stream.runHead(Stream.filter(log.news, (position) => position > 4)))
+        (log) => Effect.forkChild(Stream.runHead(Stream.filter(log.news, (position) => position > 4)))
       )
       yield* ask("/v3/auth/user/grant", { user: "me", role: "me" })
       yield* all("again")
@@ -186,7 +186,7 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
       expect(yield* readAll(logs[0]!)).toHaveLength(6)
     }))
 
-  it.scopedLive("a cluster with users and client certificates works, also after its restart", () =>
+  it.live("a cluster with users and client certificates works, also after its restart", () =>
     Effect.gen(function*() {
       const path = yield* filesOf({ ...loopback, authority })
       const [plain, secure] = [`http://127.0.0.1:${yield* freePort}`, `https://127.0.0.1:${yield* freePort}`]
@@ -228,7 +228,7 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
       expect(yield* Effect.timeoutOption(lost, "2200 millis")).toEqual(Option.none())
     }))
 
-  it.scopedLive("a snapshot that lacks a piece is reported by name", () =>
+  it.live("a snapshot that lacks a piece is reported by name", () =>
     Effect.gen(function*() {
       const log = yield* open({ endpoints: shared.url }, "damaged")
       yield* log.snapshot.save({ position: 7, pieces: Stream.make(bytes("1")) })
@@ -241,7 +241,7 @@ describe.skipIf(!isInstalled)(`refusals of etcd${isInstalled ? "" : " (etcd is n
         .toMatchObject({ reason: "Damaged", detail: expect.stringContaining(`position 7 of the log "damaged"`) })
     }))
 
-  it.scopedLive("a program without the packages for gRPC is bundled, and uses the gateway", () =>
+  it.live("a program without the packages for gRPC is bundled, and uses the gateway", () =>
     Effect.gen(function*() {
       const outfile = (yield* filesOf({}))("program.cjs")
       const contents = `

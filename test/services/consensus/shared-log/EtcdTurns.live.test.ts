@@ -28,7 +28,7 @@ const base64 = (text: string) => Buffer.from(text).toString("base64")
 
 const listen = (server: Net.Server) =>
   Effect.acquireRelease(
-    Effect.async<string>((resume) => {
+    Effect.callback<string>((resume) => {
       const url = () => `http://127.0.0.1:${(server.address() as Net.AddressInfo).port}`
       server.listen(0, "127.0.0.1", () => resume(Effect.sync(url)))
     }),
@@ -49,7 +49,7 @@ describe.skipIf(!isInstalled)("turns in etcd", { concurrent: false }, () => {
   let etcd: EtcdServer
   const scope = Effect.runSync(Scope.make())
   beforeAll(async () => {
-    etcd = await Effect.runPromise(Scope.extend(etcdServer(), scope))
+    etcd = await Effect.runPromise(Scope.provide(etcdServer(), scope))
   })
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
 
@@ -57,7 +57,7 @@ describe.skipIf(!isInstalled)("turns in etcd", { concurrent: false }, () => {
   const enqueue = (log: string, millis: number) =>
     etcd.ask("/v3/kv/put", { key: base64(`synod/${log}/turns/crashed`), value: base64(String(millis)) })
 
-  it.scopedLive.each([true, ...inSoak(false)])(
+  it.live.each([true, ...inSoak(false)])(
     "law: distant clients append while a near one does (gRPC: %s)",
     (grpc) =>
       Effect.gen(function*() {
@@ -70,8 +70,8 @@ describe.skipIf(!isInstalled)("turns in etcd", { concurrent: false }, () => {
         const write = (log: Log) =>
           Effect.suspend(() => Effect.map(append(log, `${count++}`), (one) => confirmed.push(one)))
         const most = 50_000
-        const writing = yield* Effect.fork(Effect.repeat(write(near), { until: () => isOver || count >= most }))
-        yield* Effect.forEach(logs, (log) => Effect.repeatN(write(log), 2), { concurrency: "unbounded" })
+        const writing = yield* Effect.forkChild(Effect.repeat(write(near), { until: () => isOver || count >= most }))
+        yield* Effect.forEach(logs, (log) => Effect.repeat(write(log), { times: 2 }), { concurrency: "unbounded" })
         isOver = true
         yield* Fiber.join(writing)
         expect(count).toBeLessThan(most)
@@ -80,7 +80,7 @@ describe.skipIf(!isInstalled)("turns in etcd", { concurrent: false }, () => {
       })
   )
 
-  it.scopedLive("a client that crashed in the queue loses its turn", () =>
+  it.live("a client that crashed in the queue loses its turn", () =>
     Effect.gen(function*() {
       const log = yield* open(etcd.url, "crash", true)
       yield* enqueue("crash", 100)
@@ -89,7 +89,7 @@ describe.skipIf(!isInstalled)("turns in etcd", { concurrent: false }, () => {
       expect(yield* etcd.ask("/v3/kv/range", range)).not.toHaveProperty("kvs")
     }))
 
-  it.scopedLive("an append is not sent anew while a try that the queue did not stop may still arrive", () =>
+  it.live("an append is not sent anew while a try that the queue did not stop may still arrive", () =>
     Effect.gen(function*() {
       let delayed: string | undefined
       const url = yield* listen(Http.createServer(async (request, response) => {

@@ -2,8 +2,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
+import * as Result from "effect/Result"
 import { spawnSync } from "node:child_process"
 import { mkdtempSync, rmdirSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -30,10 +30,10 @@ const numbered = (number: number, size: number): Uint8Array => {
 const fill = (log: Log, size: number) =>
   Effect.gen(function*() {
     for (let count = 0; count < 1_000; count++) {
-      const answer = yield* Effect.either(log.append([numbered(count, size)]))
-      if (Either.isLeft(answer)) return { count, error: answer.left }
+      const answer = yield* Effect.result(log.append([numbered(count, size)]))
+      if (Result.isFailure(answer)) return { count, error: answer.failure }
     }
-    return yield* Effect.dieMessage("the engine has room for everything")
+    return yield* Effect.die(new Error("the engine has room for everything"))
   })
 
 /** The numbers of all entries. */
@@ -52,7 +52,7 @@ const numbers = (log: Log) =>
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i)
 
 describe("a full disk", () => {
-  it.scopedLive.skipIf(!isInstalled)("of etcd", () =>
+  it.live.skipIf(!isInstalled)("of etcd", () =>
     quiet(Effect.gen(function*() {
       const { ask, url } = yield* etcdServer(["--quota-backend-bytes", "4000000"])
       const log = yield* open(EtcdLog.layer({ endpoints: url, timeout: "20 seconds" }))
@@ -67,7 +67,7 @@ describe("a full disk", () => {
   const mount = (...args: ReadonlyArray<string>) => spawnSync("mount", ["-t", "tmpfs", ...args]).status === 0
   const isPossible = binaries() !== undefined && process.getuid?.() === 0
 
-  it.scopedLive.skipIf(!isPossible)("of PostgreSQL", (context) =>
+  it.live.skipIf(!isPossible)("of PostgreSQL", (context) =>
     quiet(Effect.gen(function*() {
       const folder = mkdtempSync(join(tmpdir(), "synod-full-"))
       if (!mount("-o", "size=80m,mode=755", "tmpfs", folder)) {

@@ -8,15 +8,15 @@ it("a node stops campaigning if it closes while it gives up a lost lease", async
     const [releasing, released] = yield* Effect.all([Deferred.make(), Deferred.make()])
     let count = 0
     const lease = Effect.all([
-      Effect.addFinalizer(() => Effect.zipRight(Deferred.succeed(releasing, undefined), Deferred.await(released))),
+      Effect.addFinalizer(() => Effect.andThen(Deferred.succeed(releasing, undefined), Deferred.await(released))),
       Effect.addFinalizer(() => Effect.void)
     ]).pipe(Effect.as({ term: 1, lost: Effect.void }))
     const log = { campaign: () => Effect.suspend(() => count++ === 0 ? lease : Effect.never) }
-    const fiber = yield* Effect.fork(keepCampaigning(log, "a", () => {}))
+    const fiber = yield* Effect.forkChild(keepCampaigning(log, "a", () => {}))
     yield* Deferred.await(releasing)
     yield* Effect.all([
       settle,
-      Effect.fork(Fiber.interrupt(fiber)),
+      Effect.forkChild(Fiber.interrupt(fiber)),
       settle,
       Deferred.succeed(released, undefined),
       settle

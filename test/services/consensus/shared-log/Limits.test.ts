@@ -29,7 +29,7 @@ it.live.each([1, 2])(
         concurrency: "unbounded"
       })
       const { exit } = yield* Deterministic.run(
-        Effect.provide(Effect.zipRight(Effect.zipRight(KeyValue.put("first", "x"), puts), KeyValue.get("11")), store)
+        Effect.provide(Effect.andThen(Effect.andThen(KeyValue.put("first", "x"), puts), KeyValue.get("11")), store)
       )
       expect(yield* exit).toEqual(Option.some("x"))
       expect(Math.max(...lengths)).toBe(appendEntries)

@@ -2,9 +2,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Choice from "synod/core/Choice"
 import * as MemoryLog from "synod/services/consensus/MemoryLog"
@@ -111,7 +111,7 @@ describe("LogConsensus", () => {
         commands
       )
       yield* Effect.repeat(Effect.sleep(20), {
-        until: () => Effect.map(Effect.either(log.read(0, 1)), Either.isLeft)
+        until: () => Effect.map(Effect.result(log.read(0, 1)), Result.isFailure)
       })
       yield* nodes.restart("c")
       for (let i = 0; i < 5; i++) expect(yield* nodes.stores.c.get(`k${i}`)).toMatchObject({ value: `${35 + i}` })
@@ -136,7 +136,7 @@ describe("LogConsensus", () => {
       yield* restart("c") // from a snapshot
       for (const name of names) expect(yield* stores[name].get("two")).toEqual(Option.some(largest))
       const fill = (i: number): Effect.Effect<never, unknown> =>
-        Effect.zipRight(stores.c.put(`more ${i}`, "x".repeat(1_500)), Effect.suspend(() => fill(i + 1)))
+        Effect.andThen(stores.c.put(`more ${i}`, "x".repeat(1_500)), Effect.suspend(() => fill(i + 1)))
       expect(yield* Effect.flip(fill(0))).toMatchObject({
         reason: "Full",
         message: expect.stringContaining("the limit is 20000 (maxStateBytes)")
@@ -149,7 +149,7 @@ describe("LogConsensus", () => {
       const engine = MemoryLog.make()
       const till = (...commands: ReadonlyArray<"refund" | "sale">) =>
         ReplicatedStateMachine.machine("till", {
-          command: Schema.Literal(...commands),
+          command: Schema.Literals(commands),
           result: Schema.Int,
           state: Schema.Int,
           initial: 0,
@@ -224,7 +224,7 @@ describe("LogConsensus", () => {
       const start = (node: string, ...commands: ReadonlyArray<string>) =>
         Effect.gen(function*() {
           const machine = ReplicatedStateMachine.machine("orders", {
-            command: Schema.Literal(...commands),
+            command: Schema.Literals(commands),
             result: Schema.Int,
             state: Schema.Int,
             initial: 0,
@@ -273,7 +273,7 @@ describe("LogConsensus", () => {
       yield* stores.a.put("k", "2")
       const { applied } = yield* stores.a.replica.status
       yield* engine.goBack(commands, applied - 1)
-      const status = yield* Effect.repeat(Effect.zipRight(Effect.sleep(20), stores.a.replica.status), {
+      const status = yield* Effect.repeat(Effect.andThen(Effect.sleep(20), stores.a.replica.status), {
         until: ({ role }) => role === "stopped"
       })
       expect(status.problem).toContain("has lost entries that it had confirmed")

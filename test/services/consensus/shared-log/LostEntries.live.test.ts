@@ -51,7 +51,7 @@ const inEtcd = Effect.gen(function*() {
     return Effect.map(ask("/v3/kv/range", { key, range_end }), (answer) => {
       const { kvs = [] } = answer as { readonly kvs?: ReadonlyArray<{ readonly key: string; readonly value: string }> }
       const success = kvs.map(({ key, value }) => ({ request_put: { key, value } }))
-      return Effect.zipRight(ask("/v3/kv/deleterange", { key, range_end }), ask("/v3/kv/txn", { success }))
+      return Effect.andThen(ask("/v3/kv/deleterange", { key, range_end }), ask("/v3/kv/txn", { success }))
     })
   }
   return { service: yield* serviceOf(EtcdLog.layer({ endpoints: url, timeout: "20 seconds" })), backUp }
@@ -71,7 +71,7 @@ const story = ({ backUp, service }: Engine, seed: number) =>
         for (let left = least + choice.below(3, "appends"); left > 0; left--) {
           const { positions } = yield* log.append(choice.below(2, "entries") === 0 ? [data] : [data, data])
           if (choice.below(2, "compacts") === 0) continue
-          yield* Effect.zipRight(save(log, positions.at(-1)!), log.compact(positions.at(-1)!))
+          yield* Effect.andThen(save(log, positions.at(-1)!), log.compact(positions.at(-1)!))
         }
         return yield* log.head
       })
@@ -109,7 +109,7 @@ const engines: ReadonlyArray<readonly [string, boolean, Effect.Effect<Engine, un
 
 for (const [name, isThere, engine] of engines) {
   describe.skipIf(!isThere)(`a log in ${name} that goes back`, () => {
-    it.scopedLive("law: exactly the clients that saw a lost entry are refused, in each request", () =>
+    it.live("law: exactly the clients that saw a lost entry are refused, in each request", () =>
       quiet(
         Effect.flatMap(engine, (running) =>
           Effect.forEach(

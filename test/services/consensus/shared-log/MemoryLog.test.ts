@@ -14,12 +14,12 @@ const engineOf = (memory: MemoryLog.MemoryLog): Engine => {
   return { connect: Effect.sync(() => memory.connect(`client ${client++}`)), name: (test) => test }
 }
 
-laws("memory", (law, test) => it.scoped(law, () => going(test(engineOf(MemoryLog.make())))))
+laws("memory", (law, test) => it.effect(law, () => going(test(engineOf(MemoryLog.make())))))
 
 laws(
   "memory with gaps and delays",
   (law, test) =>
-    it.scoped(
+    it.effect(
       law,
       () => going(test(engineOf(MemoryLog.make({ step: 3, faults: { delay: 4 }, choice: Choice.random(1) }))))
     )
@@ -28,7 +28,7 @@ laws(
 describe("MemoryLog", () => {
   const bytes = new Uint8Array([1])
 
-  it.scoped("a lost connection leaves the outcome unknown, and the entry is written at most once", () =>
+  it.effect("a lost connection leaves the outcome unknown, and the entry is written at most once", () =>
     going(Effect.gen(function*() {
       const memory = MemoryLog.make({ faults: { loss: 0.5, delay: 3 }, choice: Choice.random(2) })
       const log = yield* Effect.retry(memory.connect("a").open("log"), { times: 20 })
@@ -54,7 +54,7 @@ describe("MemoryLog", () => {
       expect(entries.length).toBeGreaterThan(outcomes.filter((outcome) => typeof outcome === "number").length)
     })))
 
-  it.scoped("a paused engine later executes requests that its client has abandoned", () =>
+  it.effect("a paused engine later executes requests that its client has abandoned", () =>
     going(Effect.gen(function*() {
       const memory = MemoryLog.make()
       const log = yield* memory.connect("a").open("log")
@@ -66,7 +66,7 @@ describe("MemoryLog", () => {
       expect(yield* log.head).toBe(1)
     })))
 
-  it.scoped("a leader that is cut off loses its leadership before another node gets it", () =>
+  it.effect("a leader that is cut off loses its leadership before another node gets it", () =>
     going(
       Effect.gen(function*() {
         const memory = MemoryLog.make()
@@ -84,7 +84,7 @@ describe("MemoryLog", () => {
       200
     ))
 
-  it.scoped("a reader detects that the engine has lost entries, even if the log is longer again", () =>
+  it.effect("a reader detects that the engine has lost entries, even if the log is longer again", () =>
     going(Effect.gen(function*() {
       const memory = MemoryLog.make()
       const [a, b] = yield* Effect.all([memory.connect("a").open("log"), memory.connect("b").open("log")])
@@ -97,7 +97,7 @@ describe("MemoryLog", () => {
     })))
 })
 
-it.scoped("a slow listener hears of the latest position", () =>
+it.effect("a slow listener hears of the latest position", () =>
   going(Effect.gen(function*() {
     const log = yield* MemoryLog.make().connect("a").open("log")
     const heard: Array<number> = []
@@ -105,7 +105,7 @@ it.scoped("a slow listener hears of the latest position", () =>
       Stream.runForEach(log.news, (one) => Effect.delay(Effect.sync(() => heard.push(one)), 500))
     )
     yield* Effect.sleep(1)
-    yield* Effect.repeatN(log.append([Uint8Array.of(1)]), 4)
+    yield* Effect.repeat(log.append([Uint8Array.of(1)]), { times: 4 })
     yield* Effect.sleep("3 seconds")
     expect(heard.at(-1)).toBe(yield* log.head)
   })))

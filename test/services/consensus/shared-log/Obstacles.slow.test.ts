@@ -1,8 +1,8 @@
 /** A node on a shared log says what it waits for, and continues when it can. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
+import * as Result from "effect/Result"
 import { Runner } from "synod/postgres/runner"
 import { obstacleOf } from "synod/services/consensus/internal/replica/status/obstacle"
 import * as MemoryLog from "synod/services/consensus/MemoryLog"
@@ -37,8 +37,10 @@ it.effect("a single node without a leader names no others", () =>
 it.live("a statement that gets no connection from PostgreSQL says why", () =>
   Effect.gen(function*() {
     const runner = new Runner((_, __, onRefused) => onRefused?.(new Error("too many connections")), 1)
-    const result = yield* Effect.either(runner.run("SELECT 1"))
-    expect(Either.isLeft(result) && result.left.message).toContain("no connection is ready (too many connections)")
+    const result = yield* Effect.result(runner.run("SELECT 1"))
+    expect(Result.isFailure(result) && result.failure.message).toContain(
+      "no connection is ready (too many connections)"
+    )
   }))
 
 it.effect("the repetitions of a command do not pile up while the engine is paused", () =>

@@ -54,7 +54,7 @@ story("starts after they were killed, without waiting for their next greetings",
 story("writes entries and snapshots at which they halt", function*({ open, start }) {
   const commands = yield* open("key-value", "commands")
   const { entries } = yield* Effect.scoped(
-    Effect.flatMap(start("a"), (a) => Effect.zipRight(a.put("colour", "blue"), commands.read(0, 100)))
+    Effect.flatMap(start("a"), (a) => Effect.andThen(a.put("colour", "blue"), commands.read(0, 100)))
   )
   expect(new Set(entries.map(({ data }) => data[0]))).toEqual(new Set([3]))
   const { pieces } = Option.getOrThrow(yield* commands.snapshot.load)

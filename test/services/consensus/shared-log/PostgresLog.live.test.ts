@@ -42,9 +42,9 @@ const engine: Engine = {
   name: (test) => test
 }
 
-laws("PostgreSQL", (law, test) => it.scopedLive.skipIf(!isInstalled)(law, () => quiet(test(engine))))
+laws("PostgreSQL", (law, test) => it.live.skipIf(!isInstalled)(law, () => quiet(test(engine))))
 
-it.scopedLive.skipIf(!isInstalled)(
+it.live.skipIf(!isInstalled)(
   "a connection that breaks in any phase loses nothing, and writes nothing twice",
   () =>
     quiet(everyPhase(server.port, (port, use) =>
@@ -55,7 +55,7 @@ it.scopedLive.skipIf(!isInstalled)(
       )))
 )
 
-it.scopedLive.skipIf(!isInstalled)(
+it.live.skipIf(!isInstalled)(
   "a proxy that pools transactions may lose the prepared statements",
   () =>
     quiet(Effect.gen(function*() {
@@ -77,7 +77,7 @@ it.scopedLive.skipIf(!isInstalled)(
     }))
 )
 
-it.scopedLive.skipIf(!isInstalled)(
+it.live.skipIf(!isInstalled)(
   "a node appends through a wrapper of the log",
   () =>
     quiet(Effect.gen(function*() {
@@ -111,11 +111,11 @@ const counting = (node: string) =>
     })
     const ended = new Promise<void>((resolve) => child.on("exit", () => resolve()))
     const signal = (name: NodeJS.Signals) => Effect.sync(() => void child.kill(name))
-    const kill = Effect.zipRight(signal("SIGKILL"), Effect.promise(() => ended))
+    const kill = Effect.andThen(signal("SIGKILL"), Effect.promise(() => ended))
     yield* Effect.addFinalizer(() => kill)
     return {
       answers: () => answers,
-      more: Effect.async<void>((resume) => {
+      more: Effect.callback<void>((resume) => {
         const enough = answers + 5
         const look = () => {
           if (answers < enough) return
@@ -130,7 +130,7 @@ const counting = (node: string) =>
     }
   })
 
-it.scopedLive.skipIf(!isInstalled)(
+it.live.skipIf(!isInstalled)(
   "a process that is paused and then killed blocks no other process, and each of its commands is executed once",
   () =>
     quiet(Effect.gen(function*() {
@@ -154,7 +154,7 @@ it.skipIf(!isInstalled)("examples/move.ts moves a machine from Raft to PostgreSQ
   expect(stdout).toBe("embedded: 7\non the shared log: 12\n")
 })
 
-it.scopedLive.skipIf(!isInstalled)(
+it.live.skipIf(!isInstalled)(
   "a late snapshot of an earlier release erases no field",
   () =>
     quiet(Effect.gen(function*() {

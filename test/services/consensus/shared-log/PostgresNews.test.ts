@@ -1,24 +1,28 @@
 /** Notifications are only a hint, so a log continues without them. */
-import { SqlError } from "@effect/sql/SqlError"
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as Notifications from "synod/services/consensus/internal/shared-log/postgres/notifications"
+import * as OldLogger from "../../../old/Logger.js"
+import * as OldSqlError from "../../../old/sql/SqlError.js"
 
-it.scoped("a client that cannot listen warns once, and tries again", () =>
+it.effect("a client that cannot listen warns once, and tries again", () =>
   Effect.gen(function*() {
     let attempts = 0
-    const listen = () => Effect.suspend(() => new SqlError({ cause: new Error(`refusal ${++attempts}`) }))
+    const listen = () => Effect.suspend(() => new OldSqlError.SqlError({ cause: new Error(`refusal ${++attempts}`) }))
     const lines: Array<string> = []
-    const logger = Logger.make(({ logLevel, message }) => lines.push(`${logLevel.label} ${String(message)}`))
-    yield* Effect.provide(Notifications.make({ listen, run: () => Effect.succeed([]) }, "news"), Logger.add(logger))
+    const logger = OldLogger.make(({ logLevel, message }) => lines.push(`${logLevel.label} ${String(message)}`))
+    yield* Effect.provide(
+      Notifications.make({ listen, run: () => Effect.succeed([]) }, "news"),
+      Logger.layer([logger], { mergeWithExisting: true })
+    )
     yield* TestClock.adjust("10 seconds")
     expect(attempts).toBeGreaterThan(3)
     expect(lines).toEqual([expect.stringMatching(/^WARN shared log: no notifications from PostgreSQL \(refusal 1\)/)])
   }))
 
-it.scoped("a client that never hears its tests announces no appends and seldom listens, until one arrives", () =>
+it.effect("a client that never hears its tests announces no appends and seldom listens, until one arrives", () =>
   Effect.gen(function*() {
     const [listeners, sent] = [new Array<(payload: string) => void>(), new Array<string>()]
     let isForwarded = false

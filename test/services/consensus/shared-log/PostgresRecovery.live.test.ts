@@ -1,12 +1,12 @@
 /** What uses PostgreSQL continues when the cause of an error is gone, and keeps its data beside earlier releases. */
 import { PgClient } from "@effect/sql-pg/PgClient"
-import { SqlClient } from "@effect/sql/SqlClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
+import { SqlClient } from "effect/sql/SqlClient"
 import * as Stream from "effect/Stream"
 import * as PostgresNetwork from "synod/network/PostgresNetwork"
 import type { TxId } from "synod/services/commit/AtomicCommit"
@@ -52,7 +52,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
   afterAll(() => [standby, server].forEach((one) => one?.stop()))
 
   const causes = ["a standby", "a refused login", "a database that only reads"] as const
-  it.scopedLive.each([
+  it.live.each([
     ...causes.map((cause) => ({ cause, kind: kinds[0] })),
     ...inSoak({ cause: causes[0], kind: kinds[1] })
   ])(
@@ -115,7 +115,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
       }))
   )
 
-  it.scopedLive("a log works while the application holds its whole pool", () =>
+  it.live("a log works while the application holds its whole pool", () =>
     quiet(Effect.gen(function*() {
       const sql = yield* clientOf("own", server.port, { max: 1 })
       const log = yield* open(sql, "full pool")
@@ -123,7 +123,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
       expect(yield* log.append(bytes(1))).toMatchObject({ positions: [1] })
     })))
 
-  it.scopedLive("a log shares a pool whose connections differ from those of its configuration", () =>
+  it.live("a log shares a pool whose connections differ from those of its configuration", () =>
     quiet(Effect.gen(function*() {
       const sql = yield* clientOf("own", server.port, { max: 1 })
       yield* sql`SET ROLE app`
@@ -133,7 +133,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
       expect(yield* sql`SELECT writer FROM roles.entry`).toEqual([{ writer: "app" }])
     })))
 
-  it.scopedLive.each([["serializable", "own"], ["repeatable read", "shared"]] as const)(
+  it.live.each([["serializable", "own"], ["repeatable read", "shared"]] as const)(
     "law: clients start, append and save together at the isolation level %s (%s connections)",
     ([level, kind]) =>
       quiet(Effect.gen(function*() {
@@ -151,7 +151,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
         expect(appended.map(({ positions }) => positions.map((at) => Uint8Array.from(entries[at - 1]!.data)))).toEqual(
           groups
         )
-        yield* Effect.forEach(logs, (log, i) => Effect.zipRight(save(log, i + 1, i, i), log.compact(i + 1)), {
+        yield* Effect.forEach(logs, (log, i) => Effect.andThen(save(log, i + 1, i, i), log.compact(i + 1)), {
           concurrency: 3
         })
         expect(yield* load(logs[0]!)).toEqual([2, 2])
@@ -159,18 +159,18 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
       }))
   )
 
-  it.scopedLive("a snapshot removes the pieces of saves that were replaced or never ended", () =>
+  it.live("a snapshot removes the pieces of saves that were replaced or never ended", () =>
     quiet(Effect.gen(function*() {
       const sql = yield* admin
       const log = yield* open(sql, "leftovers", "leftovers")
       yield* save(log, 1, 1, 1)
-      const pieces = Stream.concat(Stream.fromIterable(bytes(2)), Stream.execute(Effect.interrupt))
+      const pieces = Stream.concat(Stream.fromIterable(bytes(2)), Stream.fromEffectDrain(Effect.interrupt))
       yield* Effect.exit(log.snapshot.save({ position: 2, pieces }))
       yield* save(log, 3, 3)
       expect(yield* sql`SELECT number FROM leftovers.piece`).toEqual([{ number: 0 }])
     })))
 
-  it.scopedLive("a snapshot that lacks a piece is named, covers nothing, and is replaced", () =>
+  it.live("a snapshot that lacks a piece is named, covers nothing, and is replaced", () =>
     quiet(Effect.gen(function*() {
       const sql = yield* admin
       const log = yield* open(sql, "damaged")

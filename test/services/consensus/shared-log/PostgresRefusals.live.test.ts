@@ -38,14 +38,14 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       writeFileSync(hba.hba_file, `host all ${user} 127.0.0.1/32 scram-sha-256\n${rules}`)
       yield* admin("SELECT pg_reload_conf()")
     })
-  const open = (options: PostgresLog.Options = {}, connection: PgClients.PgClientConfig = {}) =>
+  const open = (options: PostgresLog.Options = {}, connection: PgClients.PgPoolConfig = {}) =>
     Effect.flatMap(
       Layer.build(postgres(server, { timeout: "10 seconds", ...options }, connection)),
       (context) => Context.get(context, SharedLog).open("log")
     )
   const tables = ["log", "entry", "lease", "snapshot", "piece"].map((name) => `rights.${name}`).join(", ")
 
-  it.scopedLive("a user without rights, and names those that it lacks", () =>
+  it.live("a user without rights, and names those that it lacks", () =>
     quiet(Effect.gen(function*() {
       yield* admin("CREATE ROLE app LOGIN")
       const refusal = Effect.flip(open({ schema: "rights" }, { username: "app" }))
@@ -61,7 +61,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       expect(yield* log.append([bytes])).toEqual({ positions: [1], previous: 0 })
     })))
 
-  it.scopedLive("a password that is no longer valid", () =>
+  it.live("a password that is no longer valid", () =>
     quiet(Effect.gen(function*() {
       yield* admin("CREATE ROLE locked LOGIN SUPERUSER PASSWORD 'old'")
       yield* demandPassword("locked")
@@ -70,19 +70,22 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       yield* admin("ALTER ROLE locked PASSWORD 'new'")
       // a login that began before the change succeeds, and may be listed only later
       const endSessions = admin("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'locked'")
-      const refused = yield* Effect.repeat(Effect.zipRight(endSessions, Effect.merge(log.append([bytes]))), {
-        until: (outcome) => "_tag" in outcome && outcome._tag === "LogRefused"
-      })
+      const refused = yield* Effect.repeat(
+        Effect.andThen(endSessions, Effect.catch(log.append([bytes]), Effect.succeed)),
+        {
+          until: (outcome) => "_tag" in outcome && outcome._tag === "LogRefused"
+        }
+      )
       expect(refused).toMatchObject({ reason: "Authentication", detail: expect.stringContaining("locked") as string })
     })))
 
-  it.scopedLive(
+  it.live(
     "an invalid login, an unknown database, and a missing server",
     () =>
       Effect.gen(function*() {
         const { host, port, username } = server
         // only a missing server makes the start wait, so the others would never end otherwise
-        const connect = (change: PgClients.PgClientConfig, startTimeout = Infinity) =>
+        const connect = (change: PgClients.PgPoolConfig, startTimeout = Infinity) =>
           Effect.flip(
             Layer.build(
               PostgresLog.layerConnect({ host, port, username, database: "postgres", ...change }, { startTimeout })
@@ -102,7 +105,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       })
   )
 
-  it.scopedLive("a server that is too old, and tables of a later release", () =>
+  it.live("a server that is too old, and tables of a later release", () =>
     quiet(Effect.gen(function*() {
       const sql = Context.get(yield* Layer.build(client(server)), PgClient)
       const old = { unsafe: () => Effect.succeed([{ number: "120022", version: "12.22" }]) }
@@ -114,14 +117,14 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       expect(yield* Effect.flip(open({ schema: "later" }))).toMatchObject({ _tag: "LogRefused", reason: "Version" })
     })))
 
-  it.scopedLive("to migrate tables on which nodes still run, until their leases have ended", () =>
+  it.live("to migrate tables on which nodes still run, until their leases have ended", () =>
     quiet(Effect.gen(function*() {
       const running = yield* open({ schema: "earlier" })
       yield* running.append([bytes])
       yield* admin("DELETE FROM earlier.version WHERE version > 1")
       const versions = Effect.map(admin("SELECT version FROM earlier.version"), ([rows]) => rows!.length)
       const refused = yield* Effect.scoped(
-        Effect.zipRight(running.campaign("a"), Effect.flip(open({ schema: "earlier" })))
+        Effect.andThen(running.campaign("a"), Effect.flip(open({ schema: "earlier" })))
       )
       expect(refused).toMatchObject({ _tag: "LogRefused", reason: "Version" })
       expect(refused.message).toMatch(/still run on the schema "earlier" \(a\).*Stop all nodes, then start them all/)
@@ -133,7 +136,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       expect(yield* versions).toBe(2)
     })))
 
-  it.scopedLive(
+  it.live(
     "to continue after the server has lost entries, even if others have written since",
     () =>
       quiet(Effect.gen(function*() {
@@ -150,7 +153,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
   )
 })
 
-it.scopedLive.skipIf(!isInstalled)(
+it.live.skipIf(!isInstalled)(
   "an append waits for the synchronous standbys, although the server has synchronous_commit = local",
   () =>
     Effect.gen(function*() {

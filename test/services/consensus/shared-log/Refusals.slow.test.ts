@@ -2,10 +2,10 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
+import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import * as Deterministic from "synod/lab/testing/Deterministic"
@@ -19,6 +19,7 @@ import * as LogConsensus from "synod/services/LogConsensus"
 import { ownVersion } from "../../../../src/network/internal/version.js"
 import { encodeNote } from "../../../../src/services/consensus/internal/shared-log/notes.js"
 import { logged } from "../../../network/logged.js"
+import * as OldEffect from "../../../old/Effect.js"
 import { seedsTo } from "../../../scale.js"
 import { id, quiet } from "../../support.js"
 
@@ -67,7 +68,7 @@ const refusing = () => {
       refused.set(`${node} ${operation}`, reason)
       return operation === "campaign" ? memory.cut(`lease of ${node}`) : Effect.void
     },
-    heal: Effect.zipRight(Effect.sync(() => refused.clear()), memory.heal)
+    heal: Effect.andThen(Effect.sync(() => refused.clear()), memory.heal)
   }
 }
 type Engine = ReturnType<typeof refusing>
@@ -94,8 +95,8 @@ const logOf = (engine: Engine, part: string) =>
 
 /** Repeats a check for a minute of virtual time. */
 const eventually = <A, E, R>(what: string, check: Effect.Effect<A, E, R>, holds: (found: A) => boolean = () => true) =>
-  Effect.retry(Effect.filterOrFail(check, holds), Schedule.upTo(Schedule.spaced(500), "1 minute")).pipe(
-    Effect.orDieWith((error) => new Error(`never again: ${what} (${String(error)})`))
+  Effect.retry(Effect.filterOrFail(check, holds), Schedule.upTo(Schedule.spaced(500), { duration: "1 minute" })).pipe(
+    OldEffect.orDieWith((error) => new Error(`never again: ${what} (${String(error)})`))
   )
 
 const run = <A, E>(test: Effect.Effect<A, E, Network.Network | Scope.Scope>, seed = 1) =>
@@ -107,7 +108,7 @@ const run = <A, E>(test: Effect.Effect<A, E, Network.Network | Scope.Scope>, see
 const nodes = ["a", "b"] as const
 
 /** Commands, leadership, presence, locks, snapshots, compaction and the claim of each name all work. */
-const progresses = (engine: Engine, all: ReadonlyArray<Effect.Effect.Success<ReturnType<typeof start>>>) =>
+const progresses = (engine: Engine, all: ReadonlyArray<Effect.Success<ReturnType<typeof start>>>) =>
   Effect.gen(function*() {
     const statuses = Effect.forEach(all, ({ store }) => store.replica.status)
     yield* eventually("one leader", statuses, (found) =>
@@ -120,9 +121,9 @@ const progresses = (engine: Engine, all: ReadonlyArray<Effect.Effect.Success<Ret
     }
     const commands = yield* logOf(engine, "commands")
     const head = yield* commands.head
-    const write = Effect.repeatN(all[0]!.store.put("k", "long".repeat(100)), 3)
-    const read = Effect.zipRight(write, Effect.either(commands.read(head, 1)))
-    yield* eventually("compaction", read, (page) => Either.isLeft(page) && page.left._tag === "LogCompacted")
+    const write = Effect.repeat(all[0]!.store.put("k", "long".repeat(100)), { times: 3 })
+    const read = Effect.andThen(write, Effect.result(commands.read(head, 1)))
+    yield* eventually("compaction", read, (page) => Result.isFailure(page) && page.failure._tag === "LogCompacted")
     for (const node of nodes) {
       const name = yield* engine.memory.connect("test").open(JSON.stringify(["test", "", node]))
       const taken = yield* Effect.scoped(Effect.timeoutOption(name.campaign("another process"), 100))
@@ -146,10 +147,10 @@ describe("an engine that refuses for a while", () => {
             }
             const work = Effect.forEach(all, ({ locks, store }) =>
               Effect.forever(Effect.delay(
-                Effect.ignore(Effect.zipRight(store.put("k", "1"), locks.withLock("stock")(() => Effect.void))),
+                Effect.ignore(Effect.andThen(store.put("k", "1"), locks.withLock("stock")(() => Effect.void))),
                 500
               )), { concurrency: "unbounded" })
-            yield* Effect.timeoutOption(work, yield* Random.nextIntBetween(1_000, 9_000))
+            yield* Effect.timeoutOption(work, yield* Random.nextIntBetween(1_000, 9_000, { halfOpen: true }))
             yield* engine.heal
           }
           yield* progresses(engine, all)
@@ -219,8 +220,8 @@ describe("an engine that refuses for a while", () => {
       yield* engine.refuse("a", "head", "Away")
       const commands = yield* logOf(engine, "commands")
       const before = yield* commands.head
-      yield* Effect.fork(Effect.ignore(store.get("k")))
-      const write = (i: number) => Effect.delay(Effect.repeatN(store.put("k", "2"), 9), i)
+      yield* Effect.forkChild(Effect.ignore(store.get("k")))
+      const write = (i: number) => Effect.delay(Effect.repeat(store.put("k", "2"), { times: 9 }), i)
       yield* Effect.forEach([1, 2, 3, 4], write, { concurrency: 4 })
       expect((yield* commands.head) - before).toBeLessThan(50)
     }))))
@@ -252,8 +253,8 @@ describe("an engine that refuses for a while", () => {
       })
       const { store } = yield* start({ ...engine, connect }, "a")
       const commands = yield* logOf(engine, "commands")
-      const read = Effect.zipRight(store.put("k", "long".repeat(100)), Effect.either(commands.read(0, 1)))
-      yield* eventually("compaction", read, Either.isLeft)
+      const read = Effect.andThen(store.put("k", "long".repeat(100)), Effect.result(commands.read(0, 1)))
+      yield* eventually("compaction", read, Result.isFailure)
       const late = yield* start({ ...engine, connect }, "b")
       yield* eventually("a read", late.store.get("k"), Option.isSome)
     }))))
@@ -261,7 +262,7 @@ describe("an engine that refuses for a while", () => {
   it.effect("a start blames the engine, and not another process, if the engine is away during its claim", () =>
     run(quiet(Effect.gen(function*() {
       const engine = refusing()
-      yield* Effect.fork(Effect.delay(engine.refuse("a", "head", "Away"), 1_000))
+      yield* Effect.forkChild(Effect.delay(engine.refuse("a", "head", "Away"), 1_000))
       yield* Layer.build(consensus(engine, "a"))
       expect(yield* Effect.flip(Layer.build(consensus(engine, "a")))).toMatchObject({ _tag: "LogUnavailable" })
     }))))

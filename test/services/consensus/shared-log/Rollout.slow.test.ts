@@ -9,9 +9,9 @@ import { it } from "../../../simulated.js"
 import { quiet } from "../../support.js"
 import { earlier, later, start, startDuringSave } from "./rollout.js"
 
-type Node = Effect.Effect.Success<ReturnType<typeof start>>
+type Node = Effect.Success<ReturnType<typeof start>>
 
-const below = (count: number) => Random.nextIntBetween(0, count)
+const below = (count: number) => Random.nextIntBetween(0, count, { halfOpen: true })
 const pause = (millis: number) => Effect.flatMap(below(millis), (drawn) => Effect.sleep(drawn))
 const problemOf = ({ replica }: Node) =>
   Effect.map(Effect.delay(replica.status, "11 seconds"), ({ snapshotProblem }) => snapshotProblem ?? "")
@@ -19,7 +19,7 @@ const problemOf = ({ replica }: Node) =>
 /** A save takes long, and may arrive after the end of its node. */
 const saving = <E>(save: Effect.Effect<void, E>) =>
   Effect.flatMap(
-    Effect.forkDaemon(Effect.zipRight(Effect.flatMap(below(2), (isSlow) => pause(isSlow ? 2_500 : 300)), save)),
+    Effect.forkDetach(Effect.andThen(Effect.flatMap(below(2), (isSlow) => pause(isSlow ? 2_500 : 300)), save)),
     Fiber.join
   )
 
@@ -38,7 +38,7 @@ const explore = (storesValues: boolean) =>
           snapshotEvery: 2,
           saving: (save) =>
             saving(
-              Effect.zipRight(Effect.suspend(() => isDoomed && shown.size > 0 ? engine.cut(name) : Effect.void), save)
+              Effect.andThen(Effect.suspend(() => isDoomed && shown.size > 0 ? engine.cut(name) : Effect.void), save)
             )
         })
         const proposes = release === earlier || (yield* below(3)) === 0
@@ -46,21 +46,21 @@ const explore = (storesValues: boolean) =>
           if (proposes) yield* node.replica.propose(storesValues ? ++count : 0)
           for (const credit of yield* node.credits) shown.add(credit)
         })
-        const calls = yield* Effect.fork(Effect.forever(Effect.zipRight(Effect.exit(call), pause(200))))
+        const calls = yield* Effect.forkChild(Effect.forever(Effect.andThen(Effect.exit(call), pause(200))))
         yield* pause(900)
         const end = yield* below(3)
         if (end === 0) yield* engine.cut(name)
-        const kill = end === 1 ? Effect.zipRight(pause(300), engine.cut(name)) : Effect.void
+        const kill = end === 1 ? Effect.andThen(pause(300), engine.cut(name)) : Effect.void
         yield* Effect.all([node.stop, kill], { concurrency: 2 })
         yield* Fiber.interrupt(calls)
       })
     // without a first snapshot, the later release converts no state, and serves before its own snapshot
     const first = yield* start(engine.connect("first"), "first", earlier, (yield* below(3)) === 0 ? {} : { saving })
     yield* first.replica.propose(storesValues ? ++count : 0)
-    const stopping = yield* Effect.fork(first.stop)
+    const stopping = yield* Effect.forkChild(first.stop)
     yield* Effect.forEach(
       [later, earlier, earlier, later, earlier],
-      (release, i) => Effect.zipRight(pause(300), Effect.delay(Effect.ignore(live(release)), 300 * i)),
+      (release, i) => Effect.andThen(pause(300), Effect.delay(Effect.ignore(live(release)), 300 * i)),
       { concurrency: "unbounded" }
     )
     yield* Fiber.join(stopping)
@@ -116,7 +116,7 @@ it.sim(
     const y = yield* start(engine.connect("y"), "y", earlier)
     const z = yield* start(engine.connect("z"), "z", later)
     yield* z.credits
-    const load = yield* Effect.fork(Effect.forever(y.replica.propose(0)))
+    const load = yield* Effect.forkChild(Effect.forever(y.replica.propose(0)))
     yield* Effect.delay(z.stop, 50)
     yield* Fiber.interrupt(load)
     assert.strictEqual(yield* problemOf(y), "")
@@ -145,12 +145,12 @@ it.sim(
     // no snapshot has its last command
     doomed = "b"
     yield* b.replica.propose(0)
-    yield* Effect.zipRight(engine.cut("b"), b.stop)
+    yield* Effect.andThen(engine.cut("b"), b.stop)
     yield* Effect.flip(propose(400))
     assert.match(yield* problemOf(a), /refuses commands.*stop it cleanly/)
     yield* a.credits
     const c = yield* run("c", later)
-    yield* Effect.zipRight(c.credits, c.stop)
+    yield* Effect.andThen(c.credits, c.stop)
     assert.strictEqual(yield* problemOf(a), "")
     yield* propose(1)
   })))
@@ -164,7 +164,7 @@ it.sim(
     const a = yield* start(engine.connect("a"), "a", earlier)
     yield* a.replica.propose(0)
     const b = yield* start(engine.connect("b"), "b", later)
-    yield* Effect.zipRight(b.replica.propose(7), b.stop)
+    yield* Effect.andThen(b.replica.propose(7), b.stop)
     assert.propertyVal(yield* Effect.flip(start(engine.connect("c"), "c", earlier)), "_tag", "RecoveryFailed")
     yield* Effect.sleep("5 seconds")
     assert.match(yield* problemOf(a), /removed: \["credits"].*Only if the state has no such value/)

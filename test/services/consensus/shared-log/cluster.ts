@@ -1,7 +1,6 @@
 /** Key-value nodes on a shared log, with the controls that the stories of clusters use. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
@@ -28,11 +27,11 @@ export const logCluster = <E>(
 ): Effect.Effect<Nodes, E | LogError | StartError, Scope.Scope> =>
   Effect.gen(function*() {
     const scope = yield* Effect.scope
-    const scopes: Record<string, Scope.CloseableScope> = {}
+    const scopes: Record<string, Scope.Closeable> = {}
     const stores: Record<string, KeyValue.KeyValueService> = {}
     const start = (name: Name) =>
       Effect.gen(function*() {
-        const own = scopes[name] = yield* Scope.fork(scope, ExecutionStrategy.sequential)
+        const own = scopes[name] = yield* Scope.fork(scope, "sequential")
         const built = yield* Layer.buildWithScope(
           KeyValue.KeyValue.layer.pipe(
             Layer.provide(LogConsensus.layer({ node: name, cluster: "test", seed: name.charCodeAt(0), ...options })),

@@ -52,7 +52,7 @@ export const etcdServer = (
       ...(isSecure && { "cert-file": cert, "key-file": key })
     })
     let child: ChildProcess | undefined
-    const start = Effect.async<void>((resume) => {
+    const start = Effect.callback<void>((resume) => {
       const started = spawn("etcd", [...settings.map(([name, value]) => `--${name}=${value}`), ...options], {
         stdio: ["ignore", "ignore", "pipe"]
       })
@@ -65,7 +65,7 @@ export const etcdServer = (
       started.on("error", (error) => resume(Effect.die(error)))
       started.on("exit", () => resume(Effect.die(new Error(`etcd ended: ${log}`))))
     })
-    const kill = Effect.async<void>((resume) => {
+    const kill = Effect.callback<void>((resume) => {
       if (child === undefined || child.exitCode !== null || child.signalCode !== null) return resume(Effect.void)
       child.once("exit", () => resume(Effect.void))
       child.kill("SIGKILL")

@@ -1,2 +1,6 @@
-/** Returns the arguments with which Node.js runs a program of examples/. */
-export const example = async (name: string): Promise<Array<string>> => ["scripts/example.mjs", name]
+import { programOf } from "../../../program.js"
+
+/** Runs the example of the package for Effect 4. */
+export const example = async (name: string): Promise<Array<string>> => [
+  await programOf(new URL(`../../../../examples/${name}.ts`, import.meta.url))
+]

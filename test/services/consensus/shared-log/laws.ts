@@ -1,6 +1,5 @@
 /** The laws of `SharedLog`, for every engine. An engine's test file calls `laws` with a way to connect to it. */
 import { describe, expect } from "@effect/vitest"
-import * as Chunk from "effect/Chunk"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -43,7 +42,7 @@ export const readAll = (log: Log, after = 0, limit = 3) =>
 const load = (log: Log) =>
   Effect.gen(function*() {
     const found = Option.getOrThrow(yield* log.snapshot.load)
-    const pieces = Chunk.toReadonlyArray(yield* Stream.runCollect(found.pieces))
+    const pieces = yield* Stream.runCollect(found.pieces)
     return { position: found.position, text: pieces.map(text).join("") }
   })
 
@@ -52,7 +51,7 @@ const snapshot = (position: number, ...pieces: ReadonlyArray<string>) => ({
   pieces: Stream.fromIterable(pieces.map(bytes))
 })
 
-/** `run` gives the engine to a test: on virtual time, or on real time with `it.scopedLive`. */
+/** `run` gives the engine to a test: on virtual time, or on real time with `it.live`. */
 export const laws = (
   name: string,
   run: (law: string, test: (engine: Engine) => Effect.Effect<void, unknown, Scope.Scope>) => void
@@ -101,7 +100,7 @@ export const laws = (
             for (const { data } of page.entries) seen.push(text(data))
             if (isLast && page.through === from) return
             from = page.through
-            yield* Effect.yieldNow()
+            yield* Effect.yieldNow
           }
         })
         const writers = Effect.forEach(
@@ -131,7 +130,7 @@ export const laws = (
       (a) =>
         Effect.gen(function*() {
           let isDone = false
-          const looking = Effect.repeat(Effect.zipRight(a.head, a.read(0, 1)), { until: () => isDone })
+          const looking = Effect.repeat(Effect.andThen(a.head, a.read(0, 1)), { until: () => isDone })
           const writing = Effect.forEach(
             Array.from({ length: 15 }, (_, i) => bytes(`${i}`)),
             (data) => a.append([data])
@@ -175,7 +174,7 @@ export const laws = (
             yield* Effect.forEach(
               saves,
               ({ log, pieces, position }) =>
-                Effect.zipRight(log.snapshot.save(snapshot(position, ...pieces)), log.compact(position)),
+                Effect.andThen(log.snapshot.save(snapshot(position, ...pieces)), log.compact(position)),
               { concurrency: "unbounded" }
             )
             const highest = Math.max(...saves.map(({ position }) => position))
@@ -192,12 +191,14 @@ export const laws = (
           for (const slow of [2, 1, 0]) {
             const { positions } = yield* a.append(["1", "2", "3"].map(bytes))
             const [begun, overtaken] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
-            const pause = Stream.execute(Effect.zipRight(Deferred.succeed(begun, undefined), Deferred.await(overtaken)))
+            const pause = Stream.fromEffectDrain(
+              Effect.andThen(Deferred.succeed(begun, undefined), Deferred.await(overtaken))
+            )
             const pieces = snapshot(0, "s", "l").pieces.pipe(
               Stream.concat(pause),
               Stream.concat(snapshot(0, "ow").pieces)
             )
-            const saving = yield* Effect.fork(a.snapshot.save({ position: positions[slow]!, pieces }))
+            const saving = yield* Effect.forkChild(a.snapshot.save({ position: positions[slow]!, pieces }))
             yield* Deferred.await(begun)
             yield* b.snapshot.save(snapshot(positions[1]!, "fa", "st"))
             yield* Deferred.succeed(overtaken, undefined)
@@ -280,7 +281,7 @@ export const laws = (
         // the listener may not have started yet, and notifications may be lost, but a later append is reported
         yield* Effect.raceFirst(
           Deferred.await(heard),
-          Effect.forever(Effect.zipRight(a.append([bytes("x")]), Effect.sleep(20)))
+          Effect.forever(Effect.andThen(a.append([bytes("x")]), Effect.sleep(20)))
         )
         expect(yield* Deferred.await(heard)).toBeGreaterThan(0)
       }))
@@ -292,13 +293,13 @@ export const laws = (
         const lead = (log: Log, candidate: string) =>
           Effect.scoped(Effect.gen(function*() {
             const { lost, term } = yield* log.campaign(candidate)
-            const isLost = yield* Effect.fork(lost)
+            const isLost = yield* Effect.forkChild(lost)
             terms.push(term)
             leaders++
             // the other candidate sent its request at the same time, so the engine has answered it before all of these
-            yield* Effect.repeatN(log.head, 9)
+            yield* Effect.repeat(log.head, { times: 9 })
             expect(leaders).toBe(1)
-            expect(Option.isNone(yield* Fiber.poll(isLost))).toBe(true)
+            expect(Option.isNone(yield* Effect.sync(() => Option.fromUndefinedOr(isLost.pollUnsafe())))).toBe(true)
             leaders--
           }))
         yield* Effect.all([lead(a, "a"), lead(b, "b")], { concurrency: "unbounded" })

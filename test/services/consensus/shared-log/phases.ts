@@ -4,9 +4,9 @@
 import { expect } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Net from "node:net"
@@ -24,7 +24,7 @@ const bytes = (text: string) => new TextEncoder().encode(text)
 const breaking = (target: number, sends: number, isExecuted: boolean) =>
   Effect.map(
     Effect.acquireRelease(
-      Effect.async<{ readonly server: Net.Server; readonly sent: () => number }>((resume) => {
+      Effect.callback<{ readonly server: Net.Server; readonly sent: () => number }>((resume) => {
         let sent = 0
         const server = Net.createServer((client) => {
           const engine = Net.connect(at(target))
@@ -68,14 +68,14 @@ const use = (
     const confirmed: Array<string> = []
     const possible: Array<string> = []
     const append = (data: string): Effect.Effect<void, LogError> =>
-      Effect.flatMap(Effect.either(log.append([bytes(data)])), (answer) => {
-        if (Either.isRight(answer)) confirmed.push(data)
-        else if (Either.merge(answer)._tag === "LogOutcomeUnknown") possible.push(data)
-        else return Either.merge(answer)._tag === "LogUnavailable" ? append(data) : Either.merge(answer)
+      Effect.flatMap(Effect.result(log.append([bytes(data)])), (answer) => {
+        if (Result.isSuccess(answer)) confirmed.push(data)
+        else if (Result.merge(answer)._tag === "LogOutcomeUnknown") possible.push(data)
+        else return Result.merge(answer)._tag === "LogUnavailable" ? append(data) : Result.merge(answer)
         return Effect.void
       })
     yield* append("1")
-    yield* Effect.scoped(Effect.zipRight(log.campaign("a"), append("2")))
+    yield* Effect.scoped(Effect.andThen(log.campaign("a"), append("2")))
     yield* append("3")
     const found = (yield* again(readAll(log))).map(([, data]) => data)
     expect(found.filter((data) => !possible.includes(data))).toEqual(confirmed)

@@ -7,14 +7,14 @@ import type { Server } from "../../../../benchmarks/suites/commit/postgres.js"
 
 export const client = (
   { host, port, username }: Pick<Server, "host" | "port" | "username">,
-  options: PgClient.PgClientConfig = {}
+  options: PgClient.PgPoolConfig = {}
 ) => PgClient.layer({ host, port, username, database: "postgres", connectTimeout: "5 seconds", ...options })
 
 /** Short timeouts, so that a test does not wait long for lost messages. */
 export const postgres = (
   server: Pick<Server, "host" | "port" | "username">,
   options: PostgresLog.Options = {},
-  connection: PgClient.PgClientConfig = {}
+  connection: PgClient.PgPoolConfig = {}
 ) =>
   PostgresLog.layer({ timeout: "1 second", lease: "600 millis", ...options }).pipe(
     Layer.provide(client(server, connection))

@@ -1,7 +1,6 @@
 /** Nodes of two releases on one shared log. Only the later release has the field `credits`. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -45,7 +44,7 @@ export const start = (
   { saving = (save) => save, snapshotEvery = 1_000 }: Options = {}
 ) =>
   Effect.gen(function*() {
-    const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+    const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
     const open: SharedLogService["open"] = (name) =>
       Effect.map(service.open(name), (log) =>
         name.includes("commands")
@@ -57,7 +56,7 @@ export const start = (
     const layer = LogConsensus.layer({ node, cluster: "rollout", snapshotEvery, timeout: "20 seconds" })
     const replica = yield* Layer.build(Layer.provide(layer, Layer.succeed(SharedLog, { ...service, open }))).pipe(
       Effect.flatMap((built) => Context.get(built, Consensus).replicate(release)),
-      Scope.extend(scope)
+      Scope.provide(scope)
     )
     const credits = replica.read(({ credits = [] }) => credits)
     return { node, replica, credits, stop: Scope.close(scope, Exit.void) }

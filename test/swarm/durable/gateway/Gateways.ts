@@ -1,15 +1,15 @@
 /** The real gateway at some nodes of a run. Each starts again with its node. */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
-import type { Socket } from "@effect/platform/Socket"
 import * as Effect from "effect/Effect"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import type { Scope } from "effect/Scope"
+import type { Socket } from "effect/socket/Socket"
+import type { App } from "../../../../src/cluster/http/Endpoints.js"
 import { makeRoutes } from "../../../../src/durable/gateway/internal/routes/routes.js"
 import { makeSockets, type Serve } from "../../../../src/durable/gateway/internal/rpc/sockets.js"
 import type { Rules } from "../../../../src/durable/gateway/internal/server/Access.js"
 import type { Limits } from "../../../../src/durable/gateway/internal/server/limits.js"
 import { makeServer } from "../../../../src/durable/gateway/internal/server/Server.js"
 import { serveHttp } from "../../../../src/durable/gateway/internal/simulated.js"
-import type { App } from "../../../../src/edition/Endpoints.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import type { Cluster } from "../Cluster.js"
 import type { Stage } from "../Setting.js"
@@ -49,14 +49,14 @@ export class Gateways {
 
   run(name: string, { exposed }: Release): Effect.Effect<never> {
     const { cluster, listening, stage: { setting: { tempo } } } = this
-    const listen = Effect.gen(this, function*() {
+    const listen = Effect.gen({ self: this }, function*() {
       const process = cluster.machine(name).process! // it runs this
       const server = yield* makeServer([exposed], { ...this.rulesOf(process), limits: this.drawLimits() })
       this.recheckAfter = Math.max(this.recheckAfter, server.limits.recheckAfter)
       listening.set(process, { serve: yield* makeSockets(server), routes: makeRoutes([exposed], server) })
       return yield* Effect.never
     })
-    return Effect.forever(Effect.zipRight(cluster.at(name, Effect.scoped(listen)), Effect.sleep(tempo)))
+    return Effect.forever(Effect.andThen(cluster.at(name, Effect.scoped(listen)), Effect.sleep(tempo)))
   }
 
   /** Returns the page's end of a new connection. The other end may outlive it. */
@@ -79,7 +79,7 @@ export class Gateways {
           : gateway.serve(socket, {} as HttpServerRequest) // the rules read only the token
       })
       const served = Effect.map(this.cluster.at(name, accept), () => wire.end())
-      return Effect.zipRight(Effect.forkIn(Effect.interruptible(served), scope), wire.ofPage)
+      return Effect.andThen(Effect.forkIn(Effect.interruptible(served), scope), wire.ofPage)
     })
   }
 

@@ -1,10 +1,10 @@
 /** A user who is removed from a board and admitted again. Its page has a view, the events and a presence there. */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { recheck } from "../../../../src/durable/gateway/internal/recheck.js"
-import * as Fibers from "../../../../src/edition/Fibers.js"
 import { together } from "../../workloads/callers.js"
 import type { Cluster } from "../Cluster.js"
 import type { Failure } from "../Operator.js"
@@ -50,23 +50,23 @@ export class Member {
   readonly open: Effect.Effect<void, never, Scope> = Effect.suspend(() => this.page.open(this.site.gateways))
 
   /** A fault may lose the recheck, or keep the end of a stream from the page. So only `recheckAfter` limits what it learns. */
-  readonly duringFaults: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly duringFaults: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { count, draws, isHealed, now, setting: { tempo } } = this.stage
     while (!isHealed()) {
-      yield* Effect.scoped(Effect.gen(this, function*() {
+      yield* Effect.scoped(Effect.gen({ self: this }, function*() {
         const denial = yield* Effect.forkScoped(this.attend())
         yield* Effect.sleep(draws.between(1, 10 * tempo))
         this.remove(this.site.gateways.longestAccess)
         if (!isHealed()) count("a member is removed during faults")
         if (draws.chance(0.8)) yield* Effect.forkScoped(this.recheck())
         yield* Effect.forkScoped(Effect.delay(Effect.forever(this.stir), this.endsAt + 1 - now()))
-        yield* Fibers.exitOf(denial)
+        yield* Fiber.await(denial)
       }))
     }
   })
 
   /** Without faults, the page and the others also see the end in time. */
-  readonly inCalm: Effect.Effect<void> = Effect.scoped(Effect.gen(this, function*() {
+  readonly inCalm: Effect.Effect<void> = Effect.scoped(Effect.gen({ self: this }, function*() {
     const { page, site, stage: { count, draws, eventually, now, violation }, streams, visitors } = this
     yield* Effect.forkScoped(this.attend())
     const silent = () => [...streams].find(([, hasValue]) => !hasValue)?.[0]
@@ -125,7 +125,7 @@ export class Member {
       reads.push(this.read("the events", events, ({ event }) => [timeOf(event.entry)]))
     }
     if (hasSocket) {
-      reads.push(Effect.scoped(Effect.gen(this, function*() {
+      reads.push(Effect.scoped(Effect.gen({ self: this }, function*() {
         const { entries, set } = yield* client.presence(release.exposed, board)
         yield* Effect.orDie(set(memberMark))
         // the list is empty until the gateway has answered
@@ -153,7 +153,7 @@ export class Member {
       onSuccess: () => false,
       onFailure: ({ reason }) => reason === "Forbidden"
     })
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       streams.set(name, false)
       while (!(yield* attempt)) yield* Effect.sleep(tempo)
       streams.delete(name)

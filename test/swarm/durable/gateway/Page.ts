@@ -34,7 +34,7 @@ export class Page {
   }
 
   open(gateways: Gateways): Effect.Effect<void, never, Scope> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const [scope, uplink] = [yield* Effect.scope, new Uplink(this.stage)]
       this.hasSocket = uplink.obstacle === undefined
       const dial = (kind: "socket" | "request") => (url: string) => gateways.dial(kind, this.name, uplink, url, scope)

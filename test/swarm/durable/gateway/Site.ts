@@ -3,7 +3,6 @@
  * and edits the boards. A page, and a gateway that is no host, may have the older release. Some sites expose no events.
  */
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
@@ -95,17 +94,17 @@ export class Site {
   }
 
   /** Starts the gateways, the pages and their streams. They run until the site has settled. */
-  readonly open: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
+  readonly open: Effect.Effect<void, never, Scope.Scope> = Effect.gen({ self: this }, function*() {
     const { gateways, pages, readers, stage: { draws, setting: { tempo }, violation } } = this
-    const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+    const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
     const start = (task: Effect.Effect<never>) =>
       Effect.forkIn(
-        Effect.catchAllDefect(task, (defect) => Effect.sync(() => violation("no defect", `${defect}`))),
+        Effect.catchDefect(task, (defect) => Effect.sync(() => violation("no defect", `${defect}`))),
         scope
       )
     this.close = Scope.close(scope, Exit.void)
     for (const name of gateways.names) yield* start(gateways.run(name, this.releaseOf(name)))
-    for (const page of pages) yield* Scope.extend(page.open(gateways), scope)
+    for (const page of pages) yield* Scope.provide(page.open(gateways), scope)
     for (const { run } of readers) yield* start(Effect.delay(run, draws.size(1, 12 * tempo)))
   })
 
@@ -123,7 +122,7 @@ export class Site {
   /** Returns the result, or the text of the error. */
   private atHost<A>(effect: Effect.Effect<A, Failure, DurableActors>): Effect.Effect<A | string> {
     const { cluster, stage: { draws, setting: { hosts } } } = this
-    const attempt = Effect.catchAll(effect, ({ message }) => Effect.succeed(message))
+    const attempt = Effect.catch(effect, ({ message }) => Effect.succeed(message))
     return Effect.suspend(() =>
       Effect.map(cluster.at(draws.pick(hosts), attempt), Option.getOrElse(() => "its caller has ended"))
     )
@@ -134,9 +133,9 @@ export class Site {
     const { boards: { calls, entries }, stage: { count, draws, now, setting: { tempo }, tell } } = this
     const [actor, pauses] = [{ type: "Board", id }, draws.chance(0.3)]
     const call: Call = { board: id, kind: "edit", users: [undefined], outcome: "unknown" }
-    return this.atHost(Effect.gen(this, function*() {
+    return this.atHost(Effect.gen({ self: this }, function*() {
       const { describe, pause, resume, setState } = yield* operator
-      if (pauses) yield* Effect.zipRight(pause(actor), Effect.sleep(draws.size(1, 3 * tempo)))
+      if (pauses) yield* Effect.andThen(pause(actor), Effect.sleep(draws.size(1, 3 * tempo)))
       const { revision, state } = yield* describe(actor)
       if (state !== null) {
         const json = JSON.stringify([...JSON.parse(state), entries.push({ call, at: now(), events: [] }) - 1])
@@ -151,7 +150,7 @@ export class Site {
   }
 
   /** The readers must catch up before any further call, which could hide that they have missed a change. */
-  readonly settle: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly settle: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { boards, ids, pages, readers, stage: { allows, draws, eventually, setting, violation }, watchers } = this
     const perform = (task: Effect.Effect<unknown, Failure, DurableActors>) =>
       eventually("actors answer", this.atHost(Effect.as(task, undefined)))
@@ -176,7 +175,7 @@ export class Site {
   })
 
   /** Waits until each reader has all that its board has. A page then tries to read the events that are hidden. */
-  readonly catchUp: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly catchUp: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { ofHosts, pages, readers, stage, watchers } = this
     yield* this.compare(readers)
     if (!ofHosts.hasEvents) yield* askForEvents(stage, pages[0]!, watchers[0]!.board)
@@ -204,7 +203,7 @@ export class Site {
   private unrest(id: string): Effect.Effect<string | undefined> {
     const { boards, stage: { count, setting: { options: { sleepAfter = 0 } }, violation } } = this
     let delays = 0
-    return this.atHost(Effect.gen(this, function*() {
+    return this.atHost(Effect.gen({ self: this }, function*() {
       yield* DurableActor.ask(yield* this.refTo(id), new Whole())
       const { stirs } = boards
       yield* Effect.sleep(2 * sleepAfter + 1_500)

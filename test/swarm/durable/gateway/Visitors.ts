@@ -1,5 +1,6 @@
 /** The presence of the pages at the boards. A visitor comes and goes, and numbers the values that it sets. */
 import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Presence, PresenceEntry } from "../../../../src/durable/gateway/ActorClient.js"
@@ -35,7 +36,7 @@ interface Visitor {
   readonly times: Array<number>
   /** Its present visit. It has an entry once it `hasSet` a value. */
   visit: Visit | undefined
-  readonly leave: Effect.Latch
+  readonly leave: Latch.Latch
 }
 
 export class Visitors {
@@ -51,14 +52,14 @@ export class Visitors {
       count: 0,
       times: [],
       visit: undefined,
-      leave: Effect.unsafeMakeLatch()
+      leave: Latch.makeUnsafe()
     }))
   }
 
   readonly open: Effect.Effect<void, never, Scope> = Effect.suspend(() => {
     const tasks = this.all.flatMap((visitor) => [Effect.forever(this.visit(visitor)), this.act(visitor)])
     const report = (defect: unknown) => Effect.sync(() => this.stage.violation("no defect", `${defect}`))
-    return Effect.forEach(tasks, (task) => Effect.forkScoped(Effect.catchAllDefect(task, report)), { discard: true })
+    return Effect.forEach(tasks, (task) => Effect.forkScoped(Effect.catchDefect(task, report)), { discard: true })
   })
 
   get seeMember(): boolean {
@@ -74,7 +75,7 @@ export class Visitors {
   )
 
   /** The lists must be right before any further change, which could hide that they have missed one. */
-  readonly settle: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly settle: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { all, compare, stage: { draws } } = this
     yield* compare
     yield* together(all.map((visitor) => this.set(visitor)))
@@ -85,7 +86,7 @@ export class Visitors {
 
   /** Each list must stay right for as long as an Effect runs. */
   steadily(disturbance: Effect.Effect<void>): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* this.compare
       this.isSteady = true
       yield* disturbance
@@ -96,7 +97,7 @@ export class Visitors {
   private visit(visitor: Visitor): Effect.Effect<void> {
     const { count, draws, setting: { tempo } } = this.stage
     const { board, leave, page } = visitor
-    return Effect.scoped(Effect.gen(this, function*() {
+    return Effect.scoped(Effect.gen({ self: this }, function*() {
       const presence = yield* page.client.presence(page.release.exposed, board)
       const visit: Visit = { presence, hasSet: false, list: [], seesMember: false }
       visitor.visit = visit
@@ -107,10 +108,10 @@ export class Visitors {
           this.judge(visitor, visit.list)
         }))
       const pause = Effect.suspend(() => (count("presence is refused"), Effect.sleep(tempo)))
-      yield* Effect.forkScoped(Effect.forever(Effect.zipRight(Effect.ignore(read), pause)))
+      yield* Effect.forkScoped(Effect.forever(Effect.andThen(Effect.ignore(read), pause)))
 
       yield* leave.await
-      leave.unsafeClose()
+      leave.closeUnsafe()
       visitor.visit = undefined
     })).pipe(
       Effect.flatMap(() => Effect.sleep(draws.size(1, 2 * tempo))),
@@ -121,7 +122,7 @@ export class Visitors {
   /** Sets values, at times in quick succession, until the faults have ended. */
   private act(visitor: Visitor): Effect.Effect<void> {
     const { draws, isHealed, setting: { tempo } } = this.stage
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       while (!isHealed()) {
         if (draws.chance(0.1)) yield* visitor.leave.open
         else yield* this.set(visitor)

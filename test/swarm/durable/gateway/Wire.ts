@@ -1,6 +1,6 @@
 /** A simulated connection between a page and a gateway. It keeps the order of its frames, as TCP does. */
-import * as Socket from "@effect/platform/Socket"
 import * as Effect from "effect/Effect"
+import * as Socket from "effect/socket/Socket"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import type { Stage } from "../Setting.js"
 import type { Uplink } from "./Uplink.js"

@@ -13,15 +13,15 @@ export class Whole extends Actor.Request("Whole", { success: Log }) {}
 /** It lacks the quiet entries, so a page can keep it current with events. */
 export class Loud extends Actor.Request("Loud", { success: Log }) {}
 
-const Event = Schema.Union(
+const Event = Schema.Union([
   Schema.TaggedStruct("Posted", { entry: Int, note: Schema.optional(Schema.String) }),
   Schema.TaggedStruct("Echoed", { entry: Int }),
   Schema.TaggedStruct("Pinned", { entry: Int })
-)
-const OldEvent = Schema.Union(
+])
+const OldEvent = Schema.Union([
   Schema.TaggedStruct("Posted", { entry: Int }),
   Schema.TaggedStruct("Echoed", { entry: Int })
-)
+])
 
 export type Event = typeof Event.Type
 

@@ -9,9 +9,9 @@
  *   seconds of a `recheck`. The other users keep their lists, views and events.
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
-import * as Fibers from "../../../../src/edition/Fibers.js"
 import type { Draws } from "../../Draws.js"
 import type { Observations } from "../../Observations.js"
 import { together } from "../../workloads/callers.js"
@@ -81,7 +81,7 @@ export const presence = (draws: Draws, observations: Observations): Effect.Effec
     observations.tell("the faults have ended")
     yield* Effect.sleep(faults.lateMillis)
     const end = stageOf("end")
-    yield* end.eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
+    yield* end.eventually("calls end", Effect.as(Fiber.await(load), undefined))
     yield* visitors.settle
 
     const spare = hosts.filter((name) => !site.gateways.names.includes(name))
@@ -90,7 +90,7 @@ export const presence = (draws: Draws, observations: Observations): Effect.Effec
     const phases = [
       until(quietAt),
       visitors.steadily(until(quietAt + renewalMillis)),
-      end.eventually(endLaw, Effect.as(Fibers.exitOf(removals), undefined)),
+      end.eventually(endLaw, Effect.as(Fiber.await(removals), undefined)),
       ...disturbances.map((one) => visitors.steadily(one)),
       visitors.settle,
       site.catchUp

@@ -27,7 +27,7 @@ const follow = <A>(
   const pause = draws.pick([0, 0, tempo, 4 * tempo])
   const read = (value: A) =>
     Effect.suspend(() => (onValue(value), pause === 0 || isHealed() ? Effect.void : Effect.sleep(pause)))
-  const end = Effect.catchAll(Effect.as(Stream.runForEach(Stream.suspend(open), read), undefined), Effect.succeed)
+  const end = Effect.catch(Effect.as(Stream.runForEach(Stream.suspend(open), read), undefined), Effect.succeed)
   return Effect.forever(Effect.flatMap(end, (error) => {
     if (error instanceof EventsLost && onLoss) onLoss(error)
     else if (error?.reason !== "Unsupported" && !(error?.reason === "Unauthenticated" && allows("expiring tokens"))) {

@@ -4,15 +4,15 @@
  * As in PostgreSQL, a transaction holds the lock on the key of its receipt until it ends. If its connection breaks or its host
  * freezes, that may last until the limit for idle transactions.
  */
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import { PoolShare } from "../../../../src/durable/inbox/internal/PoolShare.js"
 import type { ReceiptTable, Verdict } from "../../../../src/durable/inbox/internal/ReceiptTable.js"
-import { sqlError } from "../../../../src/edition/Postgres.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
+import { sqlError } from "../../../../src/postgres/client.js"
+import type * as OldSqlError from "../../../old/sql/SqlError.js"
 import type { Stage } from "../Setting.js"
 import { type Connections, eventsOf, lost } from "./Connections.js"
 
@@ -44,7 +44,7 @@ class Transaction {
   isBroken = false
 }
 
-class Open extends Context.Tag("synod/swarm/Transaction")<Open, Transaction>() {}
+class Open extends Context.Service<Open, Transaction>()("synod/swarm/Transaction") {}
 
 const current = Effect.map(Effect.serviceOption(Open), Option.getOrUndefined)
 
@@ -93,7 +93,7 @@ export class Receipts {
   }
 
   /** Inserts a row into the application's table. */
-  change(process: Process, id: string): Effect.Effect<void, SqlError> {
+  change(process: Process, id: string): Effect.Effect<void, OldSqlError.SqlError> {
     const { allows, count, draws, isHealed } = this.stage
     const insert = this.statement(process, ({ changes }) => {
       if (!isHealed() && allows("conflicts") && draws.chance(0.1)) return false
@@ -156,9 +156,12 @@ export class Receipts {
   }
 
   /** Like Effect's `withTransaction`, it dies if the COMMIT or the ROLLBACK fails. */
-  private transact<A, E, R>(process: Process, body: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError, R> {
+  private transact<A, E, R>(
+    process: Process,
+    body: Effect.Effect<A, E, R>
+  ): Effect.Effect<A, E | OldSqlError.SqlError, R> {
     return Effect.uninterruptibleMask((restore) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const open = new Transaction()
         yield* this.send(process, open, "a statement", () => undefined)
         const exit = yield* Effect.exit(restore(Effect.provideService(body, Open, open)))
@@ -172,7 +175,7 @@ export class Receipts {
   }
 
   /** Outside of a transaction, a statement commits at once. */
-  private statement<A>(process: Process, run: (open: Transaction) => A): Effect.Effect<A, SqlError> {
+  private statement<A>(process: Process, run: (open: Transaction) => A): Effect.Effect<A, OldSqlError.SqlError> {
     return Effect.flatMap(current, (open) => {
       if (open !== undefined) return this.send(process, open, "a statement", () => run(open))
       const own = new Transaction()
@@ -184,7 +187,12 @@ export class Receipts {
     })
   }
 
-  private send<A>(process: Process, open: Transaction, what: string, run: () => A): Effect.Effect<A, SqlError> {
+  private send<A>(
+    process: Process,
+    open: Transaction,
+    what: string,
+    run: () => A
+  ): Effect.Effect<A, OldSqlError.SqlError> {
     const { draws, now, setting: { tempo } } = this.stage
     const execute = () => {
       if (now() >= open.endsAt) return lost

@@ -1,7 +1,7 @@
 /** Does the work of the orders at the hosts, and judges its changes and their receipts as they happen. */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import { onceOn } from "../../../../src/durable/inbox/internal/once.js"
-import * as Fibers from "../../../../src/edition/Fibers.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import type { Cluster } from "../Cluster.js"
 import type { Faults } from "../Faults.js"
@@ -43,13 +43,13 @@ export class Workers implements Watcher {
     const mayRefuse = Effect.suspend(() => isUnlucky(0.1) ? Effect.fail(refusal) : Effect.void)
     const change = (id: string): Effect.Effect<void> =>
       once("change", Effect.all([this.receipts.change(process, id), pause, mayRefuse])).pipe(
-        Effect.catchAll((error) => {
+        Effect.catch((error) => {
           if (error !== refusal) violation("once outlasts an outage", `${id} fails with ${error}`)
-          return Effect.zipRight(pause, change(id))
+          return Effect.andThen(pause, change(id))
         })
       )
     const work = (id: string) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const order = orders.get(id)
         tell(`the work of ${id} begins at ${process.name}`)
         if (!order.isCommitted) violation("only a committed row takes effect", `the work of ${id} begins`)
@@ -72,7 +72,7 @@ export class Workers implements Watcher {
    */
   freeze(place: Effect.Effect<void>): Effect.Effect<void> {
     const { receipts, scene: { cluster, store }, stage: { count, draws, now, setting: { tempo }, tell } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const victims: Array<{ readonly node: string; readonly order: Order }> = []
       this.onAttempt = ({ name: node }, order) => {
         if (victims.length > 0 || order.kind === compensation || cluster.machine(node).status !== "running") return
@@ -80,8 +80,8 @@ export class Workers implements Watcher {
         victims.push({ node, order })
         cluster.machine(node).pause()
       }
-      const placing = yield* Effect.fork(Effect.gen(function*() {
-        while (victims.length === 0) yield* Effect.zipRight(place, Effect.sleep(tempo))
+      const placing = yield* Effect.forkChild(Effect.gen(function*() {
+        while (victims.length === 0) yield* Effect.andThen(place, Effect.sleep(tempo))
       }))
       while (victims.length === 0) yield* Effect.sleep(tempo)
       const { node, order } = victims[0]!
@@ -94,7 +94,7 @@ export class Workers implements Watcher {
       cluster.machine(node).resume()
       yield* Effect.sleep(draws.pick([0, tempo]))
       store.cutOff.delete(node)
-      yield* Fibers.exitOf(placing)
+      yield* Fiber.await(placing)
     })
   }
 

@@ -1,12 +1,12 @@
 /** An application that starts each kind of work through the SQL inbox. Each piece of work belongs to one order. */
-import * as Activity from "@effect/workflow/Activity"
-import * as DurableDeferred from "@effect/workflow/DurableDeferred"
-import * as DurableQueue from "@effect/workflow/DurableQueue"
-import * as Workflow from "@effect/workflow/Workflow"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import * as Activity from "effect/workflow/Activity"
+import * as DurableDeferred from "effect/workflow/DurableDeferred"
+import * as DurableQueue from "effect/workflow/DurableQueue"
+import * as Workflow from "effect/workflow/Workflow"
 import * as Actor from "../../../../src/actor/Actor.js"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
 import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
@@ -19,7 +19,7 @@ import type { Table } from "../../../../src/durable/inbox/internal/Table.js"
 import { interruptBody, signalBody, startBody } from "../../../../src/durable/inbox/internal/workflows.js"
 import * as ActorQueues from "../../../../src/durable/workflows/ActorQueues.js"
 import * as ActorWorkflows from "../../../../src/durable/workflows/ActorWorkflows.js"
-import type { AnyWorkflow } from "../../../../src/edition/Workflows.js"
+import type { AnyWorkflow } from "../../../../src/durable/workflows/internal/effectWorkflows.js"
 import type { Needs } from "../joints/workflows/Body.js"
 
 export interface Kind {
@@ -98,7 +98,7 @@ const ofWorkflow = (
   bodyWith: (work: Effect.Effect<void>, id: string) => Effect.Effect<void, string, Needs>,
   followers: ReadonlyArray<Follower> = []
 ) => {
-  const workflow = Workflow.make({ name: name.split(" ")[1]!, ...fields, error: Schema.String })
+  const workflow = Workflow.make(name.split(" ")[1]!, { ...fields, error: Schema.String })
     .annotate(Workflow.CaptureDefects, false)
   const rowsOf = (id: string) =>
     Effect.gen(function*() {
@@ -116,11 +116,11 @@ const ofWorkflow = (
 const pay: Follower = (workflow, executionId) =>
   signalBody(Payment, DurableDeferred.tokenFromExecutionId(Payment, { workflow, executionId }), Exit.void)
 
-const afterPayment = (work: Effect.Effect<void>) => Effect.zipRight(DurableDeferred.await(Payment), activityOf(work))
+const afterPayment = (work: Effect.Effect<void>) => Effect.andThen(DurableDeferred.await(Payment), activityOf(work))
 
 const compensated = ofWorkflow(
   "a compensation",
-  (work) => Effect.zipRight(Workflow.withCompensation(activityOf(Effect.void), () => work), Effect.fail("declined"))
+  (work) => Effect.andThen(Workflow.withCompensation(activityOf(Effect.void), () => work), Effect.fail("declined"))
 )
 
 const workflows = [

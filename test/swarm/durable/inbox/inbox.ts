@@ -129,7 +129,7 @@ class Trial implements Load {
   }
 
   /** One transaction of the application, which needs no node. */
-  private readonly transact: Effect.Effect<void> = Effect.gen(this, function*() {
+  private readonly transact: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { messages, orders, stage: { count, draws, setting: { tempo }, tell } } = this
     const transaction = messages.begin()
     const own: Array<Order> = []
@@ -156,7 +156,7 @@ class Trial implements Load {
   /** The methods of the engine die where others fail. */
   private cancel({ id }: Order): Effect.Effect<void> {
     const { cluster, messages, stage: { count, draws, tell } } = this
-    const call = Effect.catchAllCause(Effect.asSome(cancel(id)), () => Effect.succeedNone)
+    const call = Effect.catchCause(Effect.asSome(cancel(id)), () => Effect.succeedNone)
     // each node has the engine
     const answer = cluster.at(draws.pick(cluster.names), call as Effect.Effect<Option.Option<string>>)
     return Effect.map(Effect.map(answer, Option.flatten), (payment) => {
@@ -191,7 +191,7 @@ class Trial implements Load {
   }
 
   /** The database is copied at one instant. Synod's own backup takes time, and a fault may end it. */
-  private readonly backUp: Effect.Effect<void> = Effect.gen(this, function*() {
+  private readonly backUp: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { cluster, messages, orders, stage: { tell }, store, workers } = this
     const restore = this.restore! // only such a run takes a backup
     tell(`a backup of ${restore} begins`)
@@ -214,21 +214,21 @@ class Trial implements Load {
       adapt(restore, this.tables)
       for (const one of rewinds) one()
     })
-    this.backup = { restore: Effect.zipRight(rewind, importing), known: new Set(orders.all) }
+    this.backup = { restore: Effect.andThen(rewind, importing), known: new Set(orders.all) }
   })
 
-  readonly finish: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly finish: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { backup, stage: { draws, setting: { hosts } }, workers } = this
     if (hosts.length > 1 && draws.chance(0.5)) yield* this.within("calls end", workers.freeze(this.transact))
     if (backup === undefined || draws.chance(0.4)) yield* this.settle
-    if (backup !== undefined) yield* Effect.zipRight(this.restoreFrom(backup), this.settle)
+    if (backup !== undefined) yield* Effect.andThen(this.restoreFrom(backup), this.settle)
     yield* this.within("nodes stop", this.stopAll)
   })
 
   private readonly stopAll = Effect.suspend(() => together([...this.cluster.nodes.values()].map((node) => node.stop)))
 
   private restoreFrom({ known, restore }: Backup): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { cluster, orders, stage: { count, eventually, setting: { tempo }, tell, violation } } = this
       // a node that is down is started again within a tempo
       yield* Effect.sleep(2 * tempo)
@@ -269,7 +269,7 @@ class Trial implements Load {
       property = finding?.[0] ?? property
       return finding?.[1]
     })
-    return this.stage.eventually(() => property, Effect.zipRight(this.endQuarantines, obstacle))
+    return this.stage.eventually(() => property, Effect.andThen(this.endQuarantines, obstacle))
   })
 
   /** Random kills can look like poison. An operator then resends the job, or resumes the execution. The next round repeats a failure. */

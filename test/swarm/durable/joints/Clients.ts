@@ -42,7 +42,7 @@ export class Clients {
   /** Makes the call of a plan. One with a key is sometimes made twice at once. */
   call(plan: Plan): Effect.Effect<void> {
     const { history, stage: { draws, violation } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const results: Array<Result> = []
       const one = Effect.map(this.insist(plan, plan.way), (result) => results.push(result))
       yield* plan.key !== undefined && draws.chance(0.15) ? together([one, one]) : one

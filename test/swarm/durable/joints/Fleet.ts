@@ -87,7 +87,7 @@ export class Fleet {
 
   /** Stops a host in order, so that it hands its partitions over, and starts it again. */
   restart(host: string, downMillis: number): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* this.cluster.machine(host).stop()
       yield* Effect.sleep(downMillis)
       this.revive(host)

@@ -53,7 +53,7 @@ export class Lags {
 
   /** Lets commits take up to this time while an effect runs. */
   slowly(millis: number, effect: Effect.Effect<unknown>): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const end = this.history.open("slow commit")
       this.slowdowns.push(millis)
       yield* effect

@@ -106,7 +106,7 @@ export class Trial {
     }))
   }
 
-  private readonly start: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
+  private readonly start: Effect.Effect<void, never, Scope.Scope> = Effect.gen({ self: this }, function*() {
     const { design, fleet } = this.run
     const handlers = new Handlers(this.run, [...this.parts.values()])
     const additions = [...this.parts].filter(([, part]) => this.active.includes(part))
@@ -160,7 +160,7 @@ export class Trial {
   round(kind: Disturbance): Effect.Effect<void> {
     const { run, run: { design, lags, script, stage: { draws, tell, used } }, victim } = this
     const isRollout = kind === "deploy" || kind === "rollback"
-    const round = Effect.gen(this, function*() {
+    const round = Effect.gen({ self: this }, function*() {
       // a restore forgets what happens during its backup, so no client and no operator may work then
       const second = kind === "restore" ? undefined : draws.pick(companions)
       const favourite = draws.pick(this.active)
@@ -186,7 +186,7 @@ export class Trial {
     return this.within("calls end", round)
   }
 
-  private readonly finish = Effect.gen(this, function*() {
+  private readonly finish = Effect.gen({ self: this }, function*() {
     const { design, fleet: { cluster }, history, script, stage: { eventually, now, tell } } = this.run
     this.frame.healing.at = now()
     tell("the disturbances have ended")
@@ -205,7 +205,7 @@ export class Trial {
     yield* this.within("calls end", verdict)
     if (isJudged) yield* judgeQuietReport(this.run)
     for (const calls of this.active.flatMap((part) => part.epilogue?.(this.active) ?? [])) {
-      yield* this.within("calls end", Effect.zipRight(calls, verdict))
+      yield* this.within("calls end", Effect.andThen(calls, verdict))
     }
     yield* this.within("nodes stop", together([...cluster.nodes.values()].map((node) => node.stop)))
   })
@@ -228,7 +228,7 @@ export class Trial {
    * The store comes first, because it is cheaper to ask, and because a send that still waits may be the only proof of
    * its step.
    */
-  private readonly unfinishedWork: Effect.Effect<string | undefined> = Effect.gen(this, function*() {
+  private readonly unfinishedWork: Effect.Effect<string | undefined> = Effect.gen({ self: this }, function*() {
     const { design, history } = this.run
     yield* retryDeadLetters(this.run)
     const looks = [

@@ -42,7 +42,7 @@ export class Victim {
 
   /** Leaves the actor with messages that have failed, and that wait for their next attempt or for the operator. */
   readonly stall = Effect.suspend(() =>
-    Effect.zipRight(
+    Effect.andThen(
       this.ask((plan) => this.parts.flatMap((part) => part.stall?.(plan) ?? [])),
       Effect.sleep(this.run.stage.draws.between(20, 400))
     )
@@ -61,17 +61,17 @@ export class Victim {
     const actionsOf = (plan: Plan) =>
       this.parts.flatMap((part) => (part.overwrite ?? (mayStoreMessages ? part.draw : undefined))?.(plan) ?? [])
         .filter(({ changes }) => changes !== "state")
-    return Effect.zipRight(this.ask(actionsOf, false), this.observe)
+    return Effect.andThen(this.ask(actionsOf, false), this.observe)
   })
 
   /** Deletes the actor and creates it again. */
-  readonly recreate = Effect.gen(this, function*() {
+  readonly recreate = Effect.gen({ self: this }, function*() {
     const { clients, script, stage: { count, draws } } = this.run
     if (draws.chance(0.3)) yield* this.stall
     const deletion = clients.call(script.deleting(this.actor))
     if (draws.chance(0.55)) return yield* together([deletion, Effect.delay(this.use, draws.size(1, 100))])
     count("the first step of an actor leaves its state alone")
-    yield* Effect.zipRight(deletion, this.useQuietly)
+    yield* Effect.andThen(deletion, this.useQuietly)
   })
 }
 

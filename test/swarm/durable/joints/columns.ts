@@ -37,7 +37,7 @@ interface Column {
 const ambush = ({ history, stage: { draws, setting: { tempo } } }: Run): Effect.Effect<Step | undefined> =>
   Effect.gen(function*() {
     yield* Effect.sleep(draws.between(0, tempo))
-    const next = Effect.async<Step>((resume) => void (history.onStep = (step) => resume(Effect.succeed(step))))
+    const next = Effect.callback<Step>((resume) => void (history.onStep = (step) => resume(Effect.succeed(step))))
     const step = Option.getOrUndefined(yield* Effect.timeoutOption(next, tempo))
     history.onStep = undefined
     yield* Effect.sleep(draws.pick([0, draws.size(1, 40)]))
@@ -100,7 +100,7 @@ const moveBackAndForth = (kind: "crash" | "handover"): Column["strike"] => (run,
       history.open("crash", { process })()
       return Effect.sync(() => machine.kill())
     })
-    const back = Effect.zipRight(Effect.sync(() => fleet.revive(name)), Effect.sleep(2.5 * tempo))
+    const back = Effect.andThen(Effect.sync(() => fleet.revive(name)), Effect.sleep(2.5 * tempo))
     const owners: Array<unknown> = []
     for (const [i, move] of [leave, back, leave].entries()) {
       yield* move
@@ -163,7 +163,7 @@ const roll = (kind: "deploy" | "rollback") => ({ fleet, history, stage }: Run) =
     fleet.release += kind === "deploy" ? 1 : -1
     tell(`a ${kind} to release ${fleet.release} begins`)
     const restarts = draws.shuffled(fleet.hosts).map((host) =>
-      Effect.zipRight(fleet.restart(host, 1), Effect.sleep(draws.size(tempo / 10, 2 * tempo)))
+      Effect.andThen(fleet.restart(host, 1), Effect.sleep(draws.size(tempo / 10, 2 * tempo)))
     )
     yield* draws.chance(0.3) ? together(restarts) : Effect.all(restarts)
     end()
@@ -298,7 +298,7 @@ export const columns: Readonly<Record<Disturbance, Column>> = {
       episodes.some(({ kind }) => kind === "handover")
   },
   "sleep": {
-    strike: ({ stage }, load) => Effect.zipRight(load, Effect.sleep(stage.setting.options.sleepAfter! + 100)),
+    strike: ({ stage }, load) => Effect.andThen(load, Effect.sleep(stage.setting.options.sleepAfter! + 100)),
     // a disturbance or a deletion may also end an activation
     hasHit: ({ after, before }, episodes) =>
       after.activation !== before.activation && after.process === before.process && episodes.length === 0 &&
@@ -337,7 +337,7 @@ export const columns: Readonly<Record<Disturbance, Column>> = {
     isPossible: hasSharedStore
   },
   "full store": {
-    strike: beside((run, step) => whileFull(run, Effect.zipRight(linger(run, step), outlastLocks(run)))),
+    strike: beside((run, step) => whileFull(run, Effect.andThen(linger(run, step), outlastLocks(run)))),
     // a client records such an episode when its call is refused
     hasHit: ({ actor }, episodes) => episodes.some((one) => one.kind === "full store" && one.actor === actor),
     isPossible: canFill

@@ -124,9 +124,9 @@ const withWithdrawal = (run: Run, { actor, scheduledAs }: Plan, resends: Effect.
   count("a dead letter is withdrawn")
   const call = clients.call(plan)
   return draws.pick<Effect.Effect<void>>([
-    Effect.zipRight(call, resends),
+    Effect.andThen(call, resends),
     together([resends, Effect.delay(call, draws.size(1, 40))]),
-    Effect.zipRight(resends, call)
+    Effect.andThen(resends, call)
   ])
 }
 

@@ -25,4 +25,4 @@ export const misreport = (
     const reminders = [...yield* Stream.runCollect(DurableActors.reminders)]
     const other = reminders.find(({ id, type }) => !sentinels.includes(id) && !["Shelf", "Board"].includes(type))
     return other && `the reminder ${other.name} of ${other.id} is listed`
-  }).pipe(Effect.catchAll((error) => Effect.succeed(error.message)))
+  }).pipe(Effect.catch((error) => Effect.succeed(error.message)))

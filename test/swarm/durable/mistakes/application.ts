@@ -1,10 +1,10 @@
 /** A bank that is written in the obvious way, without the keys, names and annotations of a careful reader of the manual. */
-import * as Activity from "@effect/workflow/Activity"
-import * as Workflow from "@effect/workflow/Workflow"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import * as Activity from "effect/workflow/Activity"
+import * as Workflow from "effect/workflow/Workflow"
 import * as Actor from "../../../../src/actor/Actor.js"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
 import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
@@ -45,33 +45,30 @@ const idempotencyKey = (order: { readonly id: string }) => order.id
 
 export const Refund = Task.make("Refund", {
   payload: { id },
-  retry: Schedule.intersect(Schedule.spaced(200), Schedule.recurs(5)),
+  retry: Schedule.max([Schedule.spaced(200), Schedule.recurs(5)]),
   retention: "365 days"
 })
 
-export const Credit = Workflow.make({ name: "Credit", payload: { id }, idempotencyKey, error: Schema.String })
+export const Credit = Workflow.make("Credit", { payload: { id }, idempotencyKey, error: Schema.String })
 
-export const Payroll = Workflow.make({
-  name: "Payroll",
+export const Payroll = Workflow.make("Payroll", {
   payload: { id, people: Schema.Array(Schema.String), concurrency: Schema.Int },
   idempotencyKey,
   error: Schema.String
 })
 
-export const Trip = Workflow.make({
-  name: "Trip",
+export const Trip = Workflow.make("Trip", {
   payload: { id, parts: Schema.Array(Schema.String), hasChildren: Schema.Boolean },
   idempotencyKey,
   error: Schema.String
 })
 
-const Booking = Workflow.make({
-  name: "Booking",
+const Booking = Workflow.make("Booking", {
   payload: { id, part: Schema.String },
   idempotencyKey: (booking) => `${booking.id} ${booking.part}`
 })
 
-export const Charge = Workflow.make({ name: "Charge", payload: { id, entry: Schema.String }, idempotencyKey })
+export const Charge = Workflow.make("Charge", { payload: { id, entry: Schema.String }, idempotencyKey })
 
 const book = (order: string, entry: string, at = 0) =>
   Effect.orDie(Effect.flatMap(DurableActor.ref(Ledger, order), DurableActor.execute(new Book({ entry, at }))))
@@ -98,8 +95,8 @@ export const hostOf = (options: DurableActors.Options, world: World) => {
   /** The provider may fail after the credit. Either its message has the time, or an `Effect.retry` repeats it. */
   const credit = (order: string) =>
     /[05]$/.test(order)
-      ? Effect.retry(Effect.zipRight(book(order, "credit"), world.provider(order)), { times: 2 })
-      : Effect.zipRight(Effect.suspend(() => book(order, "credit", world.timestamp())), world.provider(order))
+      ? Effect.retry(Effect.andThen(book(order, "credit"), world.provider(order)), { times: 2 })
+      : Effect.andThen(Effect.suspend(() => book(order, "credit", world.timestamp())), world.provider(order))
 
   const ofCredit = Credit.toLayer((order) =>
     Activity.retry(Activity.make({ name: "credit", error: Schema.String, execute: credit(order.id) }), { times: 5 })
@@ -131,14 +128,14 @@ export const hostOf = (options: DurableActors.Options, world: World) => {
         () => Activity.make({ name: `cancel ${part}`, execute: book(order, `cancel ${part}`) })
       )
     )
-    const execute = Effect.zipRight(world.delay, Effect.fail("sold out"))
+    const execute = Effect.andThen(world.delay, Effect.fail("sold out"))
     const failing = Activity.make({ name: "sold out", error: Schema.String, execute })
     return Effect.all([...bookings, failing], { concurrency: "unbounded", discard: true })
   })
 
   /** A failure of the provider is a defect. */
   const ofCharge = Charge.toLayer(({ entry, id: order }) =>
-    Effect.zipRight(
+    Effect.andThen(
       Workflow.withCompensation(
         Activity.make({ name: "debit", execute: book(order, entry) }),
         () => Activity.make({ name: "refund", execute: book(order, "refund") })

@@ -113,18 +113,18 @@ class Trial implements Load {
     const next = () => {
       const id = `order-${this.orders++}`
       this.failuresLeft.set(id, tempo === slowTempo ? 0 : draws.pick([0, 1, 1, 2]))
-      return Effect.zipRight(draws.pick(orders)(id), Effect.sleep(draws.between(tempo, 6 * tempo)))
+      return Effect.andThen(draws.pick(orders)(id), Effect.sleep(draws.between(tempo, 6 * tempo)))
     }
     return [next, next, next]
   }
 
-  readonly finish: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly finish: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     if (this.stage.setting.tempo === slowTempo) yield* this.passDays
     for (const [law, judge] of this.judges) yield* this.stage.eventually(law, judge)
   })
 
   /** Lets answers and histories expire, while a host crashes about once a day. */
-  private readonly passDays = Effect.gen(this, function*() {
+  private readonly passDays = Effect.gen({ self: this }, function*() {
     const { cluster, stage: { draws, now, setting: { hosts, tempo } } } = this
     for (const end = now() + draws.pick([2, 10]) * day; now() < end;) {
       yield* Effect.sleep(draws.between(day / 2, day))
@@ -190,7 +190,7 @@ class Trial implements Load {
   }
 
   private readonly charge = (id: string) =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const hasDefect = this.failuresLeft.get(id)! > 0
       this.judge("a defect refunds nothing", id, this.describe(Bank.Charge, id), ({ status }, entries, expect) => {
         if (entries.length > 0 || status === "succeeded") expect(entries, ["debit"])
@@ -227,7 +227,7 @@ class Trial implements Load {
   private readonly oldKey = (id: string) => {
     const message = new Bank.Book({ entry: "payment", at: 0 })
     const ask = Effect.flatMap(DurableActor.ref(Bank.Ledger, id), DurableActor.ask(message, { key: id }))
-    const repeat = Effect.map(this.insist(Effect.either(ask)), (answer) => {
+    const repeat = Effect.map(this.insist(Effect.result(ask)), (answer) => {
       if (answer._tag === "Right" && answer.right !== 0) this.stage.violation("a key has one answer", id)
       if (answer._tag === "Left" && String(answer.left).includes("taken effect")) {
         this.count("a key is repeated after its answer has expired")
@@ -240,7 +240,7 @@ class Trial implements Load {
 
   private readonly oldStart = (id: string) => {
     const start = this.insist(Bank.Charge.execute({ id, entry: "debit" }, { discard: true }))
-    const repeat = Effect.gen(this, function*() {
+    const repeat = Effect.gen({ self: this }, function*() {
       const isKept = yield* this.insist(Effect.isSuccess(ActorWorkflows.describe(Bank.Charge, id)))
       if (!isKept) this.count("a start is repeated after its history has expired")
       yield* start

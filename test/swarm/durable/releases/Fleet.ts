@@ -129,7 +129,7 @@ export class Fleet {
     const watch = Effect.forkScoped(Effect.match(DurableActors.ready, { onSuccess: () => end(), onFailure: end }))
     const boards = site ? [site.behaviorOf(process.name)] : []
     return Layer.provide(
-      Layer.scoped(DurableActors.DurableActors, Effect.zipRight(watch, DurableActors.DurableActors)),
+      Layer.effect(DurableActors.DurableActors, Effect.andThen(watch, DurableActors.DurableActors)),
       start.isHost
         ? DurableActors.layer([...application.behaviorsOf(release, process.name), ...boards], {
           ...options,
@@ -208,7 +208,7 @@ export class Fleet {
   /** Restarts nodes together, and waits for the hosts among them. Returns false if one is refused. */
   deploy(release: Release, nodes: ReadonlyArray<string>): Effect.Effect<boolean> {
     const { cluster, stage: { draws, isHealed, setting: { hosts, tempo } } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (const node of nodes) this.wanted.set(node, release)
       if (!isHealed() && draws.chance(0.3)) { for (const node of nodes) cluster.machine(node).kill() }
       yield* together(nodes.map((node) => Effect.suspend(() => cluster.machine(node).stop())))

@@ -35,7 +35,7 @@ export class Operator {
   /** Returns the obstacle that a check finds at a node, or why it has failed. */
   private at(check: Check, node?: string): Effect.Effect<string | undefined> {
     const { cluster, stage: { draws, setting: { hosts } } } = this
-    const result = Effect.catchAll(check, ({ message }) => Effect.succeed(message))
+    const result = Effect.catch(check, ({ message }) => Effect.succeed(message))
     return Effect.map(
       Effect.suspend(() => cluster.at(node ?? draws.pick(hosts), result)),
       Option.getOrElse(() => "its node has ended")
@@ -63,7 +63,7 @@ export class Operator {
   migrate(release: Release): Effect.Effect<void> {
     const { application, stage: { count, eventually, tell } } = this
     return Effect.forEach(programOf(release).types.values(), (type) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const accounts = application.accountsOf([type.name])
         for (const account of accounts) account.expose(release)
         const finish = Effect.gen(function*() {

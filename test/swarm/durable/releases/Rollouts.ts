@@ -8,7 +8,7 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import * as Fibers from "../../../../src/edition/Fibers.js"
+import { interrupt } from "../../../../src/fibers/resumption.js"
 import type { Draws } from "../../Draws.js"
 import type { Observations } from "../../Observations.js"
 import { together } from "../../workloads/callers.js"
@@ -160,7 +160,7 @@ export class Rollouts {
   /** Callers get the release before, between or after the hosts, or keep theirs. */
   private deploy(next: Release, isRolling: boolean): Effect.Effect<void> {
     const { fleet, stage: { draws, setting: { callers, hosts, tempo } }, traffic } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const groups = [
         ...isRolling ? hosts.map((host) => [host]) : [hosts],
         ...callers.filter(() => draws.chance(0.7)).map((one) => [one])
@@ -177,7 +177,7 @@ export class Rollouts {
 
   private canary(next: Release, hasFaults: boolean): Effect.Effect<void> {
     const { application, fleet, stage: { draws, setting: { hosts, tempo } }, traffic: { target } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const host = draws.pick(hosts)
       application.isCanary = !hasFaults && next.version > target.version
       if (yield* fleet.deploy(next, [host])) this.past.push(next)
@@ -191,7 +191,7 @@ export class Rollouts {
   /** Tries releases at all hosts until one starts. */
   private retreat(first: ReadonlyArray<Release>): Effect.Effect<void> {
     const { fleet, stage: { count, setting: { hosts }, tell }, traffic } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (const release of new Set([...first, ...this.past.toReversed()])) {
         tell(`the operator retreats to ${release.name}`)
         traffic.target = release
@@ -215,11 +215,11 @@ export class Rollouts {
       tell("the faults have ended")
       yield* eventually("late writes end", Effect.sync(() => store.lateWrites > 0 ? "some remain" : undefined))
     })
-    return Effect.scoped(Effect.gen(this, function*() {
+    return Effect.scoped(Effect.gen({ self: this }, function*() {
       if (hasFaults) healing.at = Infinity
       const load = yield* Effect.forkScoped(traffic.load(readShare))
       yield* together(hasFaults ? [work, storm] : [work])
-      Fibers.interrupt(load)
+      interrupt(load)
       // a fault may have restarted a host whose release the data no longer admit
       if (!this.isStuck && !(yield* fleet.started(cluster.names))) yield* this.retreat([])
       if (this.isStuck) return
@@ -235,7 +235,7 @@ export class Rollouts {
     return Effect.suspend(() => {
       const calls = together(this.readable.map((account) => traffic.call(draws.pick(hosts), kind, account, true)))
       const answered = Effect.sync(() => traffic.unanswered)
-      return Effect.scoped(Effect.zipRight(
+      return Effect.scoped(Effect.andThen(
         Effect.forkScoped(calls),
         Effect.delay(eventually("a readable actor answers", answered), this.stage.setting.tempo)
       ))
@@ -243,14 +243,14 @@ export class Rollouts {
   }
 
   /** Waits for the stored messages, reads the kept states and the events, and lets earlier releases read their fields. */
-  private readonly audit = Effect.gen(this, function*() {
+  private readonly audit = Effect.gen({ self: this }, function*() {
     const { cluster, fleet, operator, past, stage: { draws, eventually, setting: { hosts } }, traffic } = this
     const { target } = traffic
     for (const account of this.readable) {
       const read = Effect.suspend(() => traffic.call(hosts[0]!, "read", account, true))
       yield* eventually(
         "a stored message ends",
-        Effect.zipRight(read, operator.tidy(target)).pipe(
+        Effect.andThen(read, operator.tidy(target)).pipe(
           Effect.flatMap((obstacle) => obstacle === undefined ? operator.unsettled(account) : Effect.succeed(obstacle))
         )
       )

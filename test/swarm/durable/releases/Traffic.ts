@@ -34,7 +34,7 @@ export class Traffic {
       return this.call(node, account.id === "quiet" || draws.chance(readShare) ? "read" : "write", account)
     })
     return Effect.forever(
-      Effect.zipRight(Effect.forkScoped(call), Effect.suspend(() => Effect.sleep(draws.size(tempo / 20, 2 * tempo))))
+      Effect.andThen(Effect.forkScoped(call), Effect.suspend(() => Effect.sleep(draws.size(tempo / 20, 2 * tempo))))
     )
   }
 

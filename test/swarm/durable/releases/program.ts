@@ -1,9 +1,10 @@
 /** The Schemas, the messages and the declarations of a release. */
+import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Actor from "../../../../src/actor/Actor.js"
 import * as ActorChange from "../../../../src/durable/actors/ActorChange.js"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
-import { untyped } from "../../../../src/edition/Schemas.js"
+import { untyped } from "../../../../src/network/codec/tree/Schemas.js"
 import { type Field, fieldOf, fieldsAt, mapRows, type Release, rowWith, type State, usualOf } from "./Release.js"
 
 const payload = { operation: Schema.Int, unit: Schema.Int }
@@ -26,11 +27,14 @@ const kinds = { int: Schema.Int, number: Schema.Number, text: Schema.String }
 
 const schemaOf = (field: Field) => {
   const { kind, presence } = field
-  const schema = untyped(typeof kind === "string" ? kinds[kind] : Schema.Literal(...kind as readonly [string]))
+  const schema = untyped(typeof kind === "string" ? kinds[kind] : Schema.Literals(kind as readonly [string]))
   if (presence === "required") return schema
   return presence === "optional"
     ? Schema.optional(schema)
-    : Schema.optionalWith(schema, { default: () => usualOf(field) })
+    : schema.pipe(
+      Schema.withDecodingDefaultType(Effect.sync(() => usualOf(field))),
+      Schema.withConstructorDefault(Effect.sync(() => usualOf(field)))
+    )
 }
 
 const stateOf = (release: Release) => {
@@ -41,9 +45,9 @@ const stateOf = (release: Release) => {
     scale: Schema.Int,
     inner: Schema.Struct(at("inner")),
     lines: Schema.Array(Schema.Struct({ ...at("lines"), key: Schema.Int })),
-    byKey: Schema.Record({ key: Schema.String, value: Schema.Struct({ ...at("byKey"), key: Schema.Int }) })
+    byKey: Schema.Record(Schema.String, Schema.Struct({ ...at("byKey"), key: Schema.Int }))
   })
-  return untyped(state) as Schema.Schema<State> // the fields above are those of a `State`
+  return untyped(state) as Schema.Codec<State> // the fields above are those of a `State`
 }
 
 const build = (release: Release) => {
@@ -57,7 +61,7 @@ const build = (release: Release) => {
     jobs: jobs.map((tag) => classes.get(tag)!),
     state: stateOf(release),
     initial: () => mapRows(blank, (_, name) => rowWith(release, name)),
-    events: Schema.Union(...events.map((tag) => Schema.TaggedStruct(tag, { step: Schema.Int }))),
+    events: Schema.Union([...events.map((tag) => Schema.TaggedStruct(tag, { step: Schema.Int }))]),
     version,
     removed,
     renamed

@@ -17,6 +17,7 @@ import { importInto } from "../../../../src/durable/actors/internal/stores/archi
 import { replicasOf } from "../../../../src/durable/actors/internal/stores/replicas.js"
 import * as Nodes from "../../../../src/lab/testing/Nodes.js"
 import { NodeHalted } from "../../../../src/node/NodeError.js"
+import * as OldLogger from "../../../old/Logger.js"
 import type { Observations } from "../../Observations.js"
 import { download } from "../Backup.js"
 
@@ -65,7 +66,7 @@ export class Bank {
       })
       const layer = Layer.provide(ActorNode.layer([Account], { partitions }), loggerOf(observations, "source"))
       const source = yield* network.start("source", layer)
-      const backup = yield* Effect.orDie(source.run(Effect.zipRight(deposit(opening), download)))
+      const backup = yield* Effect.orDie(source.run(Effect.andThen(deposit(opening), download)))
       yield* source.kill
       const bank = new Bank(observations, network, names, backup)
       for (const name of names) {
@@ -82,11 +83,11 @@ export class Bank {
 
   /** Does what `synod admin restore` does, in a new folder of this node. */
   restore(name: string): Effect.Effect<void> {
-    const importing = Effect.gen(this, function*() {
+    const importing = Effect.gen({ self: this }, function*() {
       const node = yield* ownNode({ ...yield* choosePlan({ cluster }, chooseSchema), isRestoring: true })
       yield* importInto(yield* storeOn(node, partitions), Stream.fromIterable(this.backup))
     })
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       this.observations.tell(`the backup is restored at ${name}`)
       // the command has no connection to the peers
       yield* this.network.cut(
@@ -139,4 +140,7 @@ export class Bank {
 }
 
 const loggerOf = ({ tell }: Observations, node: string) =>
-  Logger.add(Logger.make(({ logLevel, message }) => tell(`${node} logs ${logLevel.label}: ${String(message)}`)))
+  Logger.layer(
+    [OldLogger.make(({ logLevel, message }) => tell(`${node} logs ${logLevel.label}: ${String(message)}`))],
+    { mergeWithExisting: true }
+  )

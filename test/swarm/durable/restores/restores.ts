@@ -74,7 +74,7 @@ class Trial {
     ]
   }
 
-  private readonly grow = Effect.gen(this, function*() {
+  private readonly grow = Effect.gen({ self: this }, function*() {
     const { bank, draws, isApart, observations, sites } = this
     for (const name of this.restored) yield* bank.restore(name)
     if (isApart) yield* this.separate([])
@@ -86,7 +86,7 @@ class Trial {
     }
   })
 
-  private readonly meet = Effect.gen(this, function*() {
+  private readonly meet = Effect.gen({ self: this }, function*() {
     const { bank, draws, observations, sites } = this
     if (draws.chance(0.5)) yield* bank.network.heal
     else {
@@ -99,7 +99,7 @@ class Trial {
   })
 
   /** Each node has heard of its rivals by now, so neither a restart nor a partition may let two sides serve. */
-  private readonly storm = Effect.gen(this, function*() {
+  private readonly storm = Effect.gen({ self: this }, function*() {
     const { bank, draws } = this
     if (this.isApart && draws.chance(0.5)) {
       yield* this.separate([])
@@ -120,7 +120,7 @@ class Trial {
     yield* Effect.sleep(lostAfter)
   })
 
-  private readonly keep = Effect.gen(this, function*() {
+  private readonly keep = Effect.gen({ self: this }, function*() {
     const { bank, draws, observations, restored: [founder, rival] } = this
     const side = yield* bank.votersAt(founder!)
     const [tokens, ofRival] = [yield* bank.offeredAt(founder!), yield* bank.offeredAt(rival!)]
@@ -137,7 +137,7 @@ class Trial {
     yield* this.round([bank.names])
   })
 
-  private readonly unite = Effect.gen(this, function*() {
+  private readonly unite = Effect.gen({ self: this }, function*() {
     const { bank, restored } = this
     const side = restored.length === 1 ? bank.names : yield* bank.votersAt(restored[0]!)
     for (const name of bank.names) if (!side.includes(name)) yield* bank.start(name, "blank")
@@ -145,7 +145,7 @@ class Trial {
     yield* this.serves("a cluster without rivals serves", bank.names, kept.map(({ amount }) => amount))
   })
 
-  private readonly restoreMember = Effect.gen(this, function*() {
+  private readonly restoreMember = Effect.gen({ self: this }, function*() {
     const { bank, draws, observations } = this
     const [stray, ...others] = draws.shuffled(bank.names)
     const voters = Effect.forEach(bank.names, (name) => bank.votersAt(name))
@@ -189,7 +189,7 @@ class Trial {
         ))
         return answers
       })
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const amounts = new Map(bank.names.map((name) => [name, this.lastAmount *= 2]))
       const made = [...(yield* atAll((name) => amounts.get(name)!)).keys()]
         .map((node) => ({ node, amount: amounts.get(node)! }))
@@ -209,7 +209,7 @@ class Trial {
 
   /** Waits until each of these nodes gives a balance with the opening and these deposits. */
   private serves(law: string, names: Names, amounts: ReadonlyArray<number> = []): Effect.Effect<void> {
-    const obstacle = Effect.gen(this, function*() {
+    const obstacle = Effect.gen({ self: this }, function*() {
       for (const name of names) {
         const balance = yield* this.bank.deposit(name, 0)
         if (balance === undefined) return `${name} gives no balance`

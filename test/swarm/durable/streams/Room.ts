@@ -20,11 +20,11 @@ export class Word extends Actor.Message("Word", {
   index: Int,
   isLast: Flag,
   millis: Int,
-  ending: Schema.Literal("none", "crash", "cancel")
+  ending: Schema.Literals(["none", "crash", "cancel"])
 }) {}
 
 const Entry = Schema.Struct({
-  kind: Schema.Literal("start", "word", "last word", "given up"),
+  kind: Schema.Literals(["start", "word", "last word", "given up"]),
   job: Int,
   attempt: Int,
   index: Int

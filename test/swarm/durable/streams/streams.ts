@@ -87,7 +87,7 @@ class Trial implements Load {
   clients(duration: number) {
     const { draws, setting: { tempo } } = this.stage
     return this.rooms.flatMap((room) => [
-      () => Effect.zipRight(this.start(room), Effect.sleep(draws.between(tempo, duration >> 1))),
+      () => Effect.andThen(this.start(room), Effect.sleep(draws.between(tempo, duration >> 1))),
       () => Effect.delay(this.read(room), draws.between(tempo, 4 * tempo))
     ])
   }

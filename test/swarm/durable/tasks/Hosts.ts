@@ -43,7 +43,7 @@ export class Hosts {
         return Effect.onExit(call, (exit) =>
           Effect.sync(() => {
             calls.delete(own)
-            const hasFailed = Exit.isFailure(exit) && !Exit.isInterrupted(exit)
+            const hasFailed = Exit.isFailure(exit) && !Exit.hasInterrupts(exit)
             if (hasFailed || now() - own.since > tempo) troubledAt.set(process, now())
           }))
       })

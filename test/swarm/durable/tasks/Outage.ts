@@ -128,7 +128,7 @@ export class Outage implements Load {
 
   /** Adds a failing task if there are too few. Some get a second one behind them in their serial key. */
   private addFailing(): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { draws } = this.stage
       if (this.failing.length >= this.size) return
       const lane = draws.pick(["serialKey", "serialKey", "key", undefined])
@@ -144,7 +144,7 @@ export class Outage implements Load {
     readonly before?: Entry
     readonly keys?: Partial<Task.Address>
   }) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { cluster, entries, kind, kind: { definition }, stage: { tell } } = this
       const id = entries.length
       const entry: Entry = { id, isHealthy, before, attempts: [], isAccepted: false, hasSucceeded: false }
@@ -165,7 +165,7 @@ export class Outage implements Load {
     entry: Entry,
     { attempt, key }: { readonly attempt: number; readonly key: string }
   ) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { count, now, tell, violation } = this.stage
       const { attempts, before, id } = entry
       const { epoch: { epoch } } = yield* CurrentOrigin
@@ -219,10 +219,10 @@ export class Outage implements Load {
     })
   }
 
-  readonly finish: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly finish: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { cluster, kind: { definition }, stage: { eventually, setting: { tempo } } } = this
     const filled = () => this.failing.length < this.size ? `${this.failing.length} tasks are accepted` : undefined
-    const additions = Effect.suspend(() => Effect.repeatN(this.addFailing(), this.size))
+    const additions = Effect.suspend(() => Effect.repeat(this.addFailing(), { times: this.size }))
     yield* eventually("calls succeed", Effect.map(additions, filled))
     if (!this.isForDays) yield* this.judgeHealthyTasks()
 
@@ -264,7 +264,7 @@ export class Outage implements Load {
   })
 
   private judgeHealthyTasks(): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { count, draws, eventually, setting: { tempo }, violation } = this.stage
       const law = "healthy work is not held up"
       // first attempts take turns, so a healthy task may wait for those that were added before it

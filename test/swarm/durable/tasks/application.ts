@@ -9,6 +9,7 @@ import type { Behavior } from "../../../../src/durable/actors/internal/types.js"
 import { relayOn } from "../../../../src/durable/inbox/internal/behavior.js"
 import type { Table } from "../../../../src/durable/inbox/internal/Table.js"
 import * as Task from "../../../../src/durable/tasks/Task.js"
+import * as OldSchedule from "../../../old/Schedule.js"
 import type { Stage } from "../Setting.js"
 
 export type Kind = Task.Task<{ readonly id: number }>
@@ -39,8 +40,8 @@ export const applicationOf = ({ draws, setting: { options, tempo } }: Stage) => 
     concurrency: draws.pick([1, 2, undefined, undefined]),
     retention: draws.pick([0, 8 * tempo])
   })
-  const retry = Schedule.intersect(Schedule.spaced(draws.size(tempo / 10, 4 * tempo)), Schedule.recurs(maxAttempts - 1))
-  const reading = Schedule.whileInput(retry, (error: unknown) => (error as Partial<Failure>).status !== 410)
+  const retry = Schedule.max([Schedule.spaced(draws.size(tempo / 10, 4 * tempo)), Schedule.recurs(maxAttempts - 1)])
+  const reading = OldSchedule.whileInput(retry, (error: unknown) => (error as Partial<Failure>).status !== 410)
   const retried: Kind = Task.make(names.retried, { ...shared(), retry: reading })
   const once: Kind = Task.make(names.once, { ...shared(), atMostOnce: true })
   const expression = `*/${draws.pick([2, 5])} * * * * *`

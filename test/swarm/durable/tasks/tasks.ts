@@ -232,7 +232,7 @@ class Trial implements Load {
         }),
       (attempt, exit) =>
         Effect.gen(function*() {
-          attempt.outcome = Exit.isSuccess(exit) ? "success" : Exit.isInterrupted(exit) ? "interruption" : "failure"
+          attempt.outcome = Exit.isSuccess(exit) ? "success" : Exit.hasInterrupts(exit) ? "interruption" : "failure"
           tell(`${text} ends by ${attempt.outcome}, and has a finalizer of ${script.finalizerMillis} ms`)
           if (script.finalizerMillis > 0) yield* Effect.sleep(script.finalizerMillis)
           attempt.to = history.tick()
@@ -252,7 +252,7 @@ class Trial implements Load {
     const { application: { once, retried }, stage: { draws, setting: { tempo } } } = this
     const target = { kind: draws.pick([retried, once]), key: "n" }
     const add = this.add({ ...target, serialKey: draws.pick(["s", "u"]) }, 10 * tempo)
-    return Effect.zipRight(add, Effect.replicateEffect(Effect.suspend(() => this.ask(target)), 4))
+    return Effect.andThen(add, Effect.replicateEffect(Effect.suspend(() => this.ask(target)), 4))
   }
 
   private add(target: Target, after?: number): Effect.Effect<unknown> {
@@ -338,7 +338,7 @@ class Trial implements Load {
   private repair(): Effect.Effect<unknown> {
     const { cluster, history, stage: { count, draws, tell } } = this
     const what = draws.pick(["a dead letter is retried", "a dead letter is discarded", "a job is discarded"])
-    const repair = Effect.gen(this, function*() {
+    const repair = Effect.gen({ self: this }, function*() {
       const calls = yield* operator
       const listed = what === "a job is discarded"
         ? (yield* calls.due({})).items.filter(({ kind, tag }) => kind === "job" && tag.endsWith(".Run"))
@@ -365,7 +365,7 @@ class Trial implements Load {
   )
 
   private retry(letter: Pick<DurableActors.DeadLetter, "json" | "key">) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { history, stage: { count, tell } } = this
       const { task } = history.additions[idIn(letter)]!
       const from = history.tick()
@@ -423,7 +423,7 @@ class Trial implements Load {
     )
   }
 
-  readonly finish: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly finish: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { cluster, stage: { eventually, now } } = this
     const healedAt = now()
     let law = "an operator is answered"

@@ -1,10 +1,10 @@
 /** An application with each kind of background work. Each kind uses a service that closes right after its own layer. */
-import * as Activity from "@effect/workflow/Activity"
-import * as DurableQueue from "@effect/workflow/DurableQueue"
-import * as Workflow from "@effect/workflow/Workflow"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import * as Activity from "effect/workflow/Activity"
+import * as DurableQueue from "effect/workflow/DurableQueue"
+import * as Workflow from "effect/workflow/Workflow"
 import * as Actor from "../../../../src/actor/Actor.js"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
 import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
@@ -44,7 +44,7 @@ const Owner = DurableActor.make("Owner", {
   messages: [Begin, IsDone],
   private: [Done],
   jobs: [Job],
-  state: Schema.Literal("new", "begun", "done"),
+  state: Schema.Literals(["new", "begun", "done"]),
   initial: () => "new" as const
 })
 
@@ -73,7 +73,7 @@ const Tasks = DurableQueue.make({ name: "Tasks", ...fields })
 const activityOf = (name: string, execute: Effect.Effect<void>) => Activity.make({ name, execute })
 
 const ofWorkflow = (name: string, bodyOf: (id: string, work: Work) => Effect.Effect<void, string, Needs>) => {
-  const workflow = Workflow.make({ name: name.split(" ")[1]!, ...fields, error: Schema.String })
+  const workflow = Workflow.make(name.split(" ")[1]!, { ...fields, error: Schema.String })
   const kind: Kind = {
     name,
     begin: (id) => workflow.execute({ id }, { discard: true }),
@@ -86,7 +86,7 @@ const ofWorkflow = (name: string, bodyOf: (id: string, work: Work) => Effect.Eff
 const workflows = [
   ofWorkflow("an activity", (id, work) => activityOf("task", work(id))),
   ofWorkflow("a compensation", (id, work) =>
-    Effect.zipRight(
+    Effect.andThen(
       Workflow.withCompensation(activityOf("first", Effect.void), () => activityOf("task", work(id))),
       Effect.fail("declined")
     )),
@@ -102,7 +102,7 @@ export const callerOf = ({ options }: Design) =>
 export const hostOf = ({ group, lease, options, slots }: Design, work: Work, onClosed: (id: string) => void) => {
   const withService = <A, E, R>(layerOf: (work: Work) => Layer.Layer<A, E, R>) => {
     let isOpen = true
-    const service = Layer.scopedDiscard(Effect.addFinalizer(() => Effect.sync(() => isOpen = false)))
+    const service = Layer.effectDiscard(Effect.addFinalizer(() => Effect.sync(() => isOpen = false)))
     return Layer.provide(layerOf((id) => Effect.map(work(id), () => isOpen ? undefined : onClosed(id))), service)
   }
   const node = withService((own) =>

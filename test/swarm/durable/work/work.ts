@@ -123,10 +123,10 @@ class Trial {
     ])
     const delayed = harms.map((harm) => Effect.delay(harm, draws.between(500, 3_000)))
     const load = together([this.load, ...delayed])
-    return this.within("calls end", harms.length === 0 ? Effect.zipRight(load, this.restore) : load)
+    return this.within("calls end", harms.length === 0 ? Effect.andThen(load, this.restore) : load)
   })
 
-  readonly finish = Effect.gen(this, function*() {
+  readonly finish = Effect.gen({ self: this }, function*() {
     const { cluster, stage: { eventually, violation }, tasks } = this
     for (const task of tasks.values()) {
       if (task.isDoomed) continue
@@ -145,7 +145,7 @@ class Trial {
     const countInStop = (situation: "ends during a stop" | "is cut off by a stop") => {
       if (stoppedAt.has(process) && !task.isDoomed) count(eventOf(task.kind, situation))
     }
-    const perform = Effect.gen(this, function*() {
+    const perform = Effect.gen({ self: this }, function*() {
       tell(`${id} starts at ${process.name}, and takes ${task.millis} ms`)
       this.judgeStart(task, process)
       task.starts++
@@ -186,7 +186,7 @@ class Trial {
   })
 
   private begin(kind: Kind): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { stage: { count, draws, now, tell }, tasks } = this
       const id = `task-${tasks.size}`
       const task: Task = {
@@ -216,7 +216,7 @@ class Trial {
   private readonly stops: Effect.Effect<unknown> = Effect.suspend(() => {
     const { cluster, stage: { draws, setting: { hosts } } } = this
     const restarts = draws.shuffled(hosts).slice(0, draws.between(1, hosts.length)).map((host) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         yield* Effect.sleep(draws.pick([0, draws.size(1, 3_000)]))
         yield* this.stop(host)
         yield* Effect.sleep(draws.size(1, 2_000))
@@ -235,7 +235,7 @@ class Trial {
     })
   }
 
-  private readonly crash = Effect.gen(this, function*() {
+  private readonly crash = Effect.gen({ self: this }, function*() {
     const { cluster, stage: { draws, setting: { hosts } } } = this
     const host = draws.pick(hosts)
     cluster.machine(host).kill()
@@ -244,7 +244,7 @@ class Trial {
   })
 
   /** No client calls between the backup and the restore, so the backup has each task and each termination. */
-  private readonly restore = Effect.gen(this, function*() {
+  private readonly restore = Effect.gen({ self: this }, function*() {
     const { cluster, stage: { count, draws, tell, violation }, store, tasks } = this
     const pieces = yield* this.insist(download)
     for (const name of cluster.names) cluster.machine(name).kill()

@@ -9,7 +9,6 @@
  * - A mailbox is full only of messages that somebody still wants. Each ask ends with its actor.
  */
 import * as Effect from "effect/Effect"
-import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Actor from "../../../../src/actor/Actor.js"
 import * as ActorRef from "../../../../src/actor/ActorRef.js"
@@ -17,6 +16,7 @@ import * as ActorSystem from "../../../../src/actor/ActorSystem.js"
 import * as Mailbox from "../../../../src/actor/Mailbox.js"
 import type { Self } from "../../../../src/actor/Self.js"
 import * as Supervision from "../../../../src/actor/Supervision.js"
+import * as OldSchedule from "../../../old/Schedule.js"
 import type { Draws } from "../../Draws.js"
 import { injected } from "../../Watchdog.js"
 import type { Run } from "../../Workload.js"
@@ -76,11 +76,14 @@ export class Lifetime {
         decide: () => (this.mayCrash(0.03), draws.pick(directives)),
         intensity,
         period,
-        backoff: Schedule.fromDelays(draws.size(2, 50), ...Array.from({ length: delays - 1 }, () => draws.size(2, 50)))
+        backoff: OldSchedule.fromDelays(
+          draws.size(2, 50),
+          ...Array.from({ length: delays - 1 }, () => draws.size(2, 50))
+        )
       })
     })
     const use = (ref: ActorRef.ActorRef<Task>) => {
-      const caller = Effect.repeatN(Effect.suspend(() => this.send(ref)), draws.between(3, 9))
+      const caller = Effect.repeat(Effect.suspend(() => this.send(ref)), { times: draws.between(3, 9) })
       const stop = ActorSystem.stop(ref, { within: draws.pick([undefined, 0, 10]) })
       return together([...Effect.replicate(caller, draws.between(1, 3)), Effect.delay(stop, draws.between(1, 250))])
     }
@@ -118,7 +121,7 @@ export class Lifetime {
       })
     const millis = draws.size(2, 40)
     const asking = draws.chance(0.6) ? ask(millis) : draws.pick([ask(Infinity), Effect.timeout(ask(Infinity), millis)])
-    return Effect.map(Effect.zipRight(Effect.ignore(asking), Effect.sleep(1)), () => wanted.delete(number))
+    return Effect.map(Effect.andThen(Effect.ignore(asking), Effect.sleep(1)), () => wanted.delete(number))
   }
 
   private behavior() {
@@ -127,7 +130,7 @@ export class Lifetime {
       private: [Signal],
       initial: () =>
         Effect.acquireRelease(Effect.sync(() => this.onStart()), (onEnd) => Effect.sync(onEnd)).pipe(
-          Effect.zipRight(this.draws.chance(0.3) ? Effect.sleep(3) : Effect.void),
+          Effect.andThen(this.draws.chance(0.3) ? Effect.sleep(3) : Effect.void),
           Effect.map(() => (this.mayCrash(0.1), this.state = ++this.numbers))
         ),
       stopping: () => Effect.sync(() => (this.stoppings++, this.mayCrash(0.1))),
@@ -206,7 +209,7 @@ export class Lifetime {
   /** Watches a child that ends at once, and perhaps cancels the watch before or after that end. */
   private watch(self: Self<Signal>): Effect.Effect<void> {
     const brief = Actor.make("brief", { messages: [], initial: (own) => (own.stop(), null) }).on({})
-    return Effect.ignore(Effect.gen(this, function*() {
+    return Effect.ignore(Effect.gen({ self: this }, function*() {
       const child = yield* self.spawn(brief)
       const signal = this.expect(child.address.path)
       self.watch(child, () => signal)
@@ -232,6 +235,6 @@ export class Lifetime {
         })
       }
     }).on({})
-    return Effect.ignore(Effect.repeatN(self.spawn(child), draws.pick([0, 1, 2, crowd - 1])))
+    return Effect.ignore(Effect.repeat(self.spawn(child), { times: draws.pick([0, 1, 2, crowd - 1]) }))
   }
 }

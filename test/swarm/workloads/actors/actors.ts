@@ -20,10 +20,9 @@ import * as Mailbox from "../../../../src/actor/Mailbox.js"
 import * as Receptionist from "../../../../src/actor/Receptionist.js"
 import * as Router from "../../../../src/actor/Router.js"
 import * as Topic from "../../../../src/actor/Topic.js"
-import { provideMerge } from "../../../../src/edition/Layers.js"
-import { makeStopwatch } from "../../../../src/edition/time/Durations.js"
 import { Threads } from "../../../../src/lab/testing/internal/nodes/threads.js"
 import { Network } from "../../../../src/network/Network.js"
+import { makeStopwatch } from "../../../../src/time/Durations.js"
 import { lostAfterOf } from "../../clusterNode.js"
 import type { Draws } from "../../Draws.js"
 import { injected } from "../../Watchdog.js"
@@ -55,7 +54,7 @@ import { nameOf, rareEvents, Witness } from "./Witness.js"
 import { workshop } from "./workshop.js"
 
 /** The Scope of a process, for the fibers that outlive their caller. */
-class Process extends Context.Tag("synod/swarm/Process")<Process, Scope.Scope>() {}
+class Process extends Context.Service<Process, Scope.Scope>()("synod/swarm/Process") {}
 
 type System = ActorSystem.ActorSystem | Process
 
@@ -127,19 +126,19 @@ export const actors: Workload = {
       return use<System>({
         layer: ({ node }) =>
           Layer.suspend(() =>
-            provideMerge(
-              Layer.scoped(Process, open(node)),
+            Layer.provideMerge(
+              Layer.effect(Process, open(node)),
               Layer.provide(ActorSystem.layer({ ...options, node, nodes: run.members() }), office.wiretap.layer())
             )
           ),
-        layerOnNode: ({ node }) => Layer.scoped(Process, open(node)),
+        layerOnNode: ({ node }) => Layer.effect(Process, open(node)),
         nodeOptions: { tracing: options.tracing, network: (own) => Layer.provide(office.wiretap.layer(), own) },
         guests: {
           names: run.allows("passing nodes") ? [passer] : [],
           layer: () =>
             Layer.merge(
               ActorSystem.layerLocal(),
-              Layer.scoped(
+              Layer.effect(
                 Process,
                 Effect.flatMap(Network, (network) => {
                   office.jobLayer = Layer.provide(
@@ -190,7 +189,7 @@ class Office {
 
   /** Some operations with one desk. */
   visit(draws: Draws): Effect.Effect<void, never, System> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const found = yield* Receptionist.find(desks)
       if (found.length === 0) return
       const target = draws.pick(found)
@@ -224,7 +223,7 @@ class Office {
           "registrations",
           () => this.register(draws.size(2, 60), draws.pick([0, 200]), draws.size(1, this.run.configuration.tempo))
         ),
-        ...optional("lifetimes", () => Effect.repeatN(this.live(draws), 1)),
+        ...optional("lifetimes", () => Effect.repeat(this.live(draws), { times: 1 })),
         ...optional("own messages", () => Crowding.tellItself(this.run, draws)),
         ...optional("cycles of mailboxes", () => Crowding.waitInRing(this.run, draws)),
         ...optional("clean stops", () => Crowding.closeWithMessages(this.run, draws)),
@@ -241,7 +240,7 @@ class Office {
 
   /** Cuts another node off, and publishes more than its window. No message may wait until that node is lost. */
   tick(draws: Draws, heartbeat: number): Effect.Effect<void, never, System> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { pauses, run } = this
       const { node } = yield* ActorSystem.ActorSystem
       const other = draws.pick(run.members())
@@ -258,7 +257,7 @@ class Office {
   }
 
   private live(draws: Draws): Effect.Effect<void, never, System> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const [{ node }, { length }] = [yield* ActorSystem.ActorSystem, this.pauses]
       yield* new Lifetime(this.run, draws, yield* makeStopwatch, () => this.pauses.includes(node, length)).perform()
     })
@@ -277,13 +276,13 @@ class Office {
 
   /** Lets a thread of this node work with the desks, perhaps while a thread dies. */
   private sendOut(draws: Draws): Effect.Effect<void, never, System> {
-    const errand = Effect.gen(this, function*() {
+    const errand = Effect.gen({ self: this }, function*() {
       const target = draws.pick(yield* Receptionist.find(desks))
       if (target === undefined) return
       const send = (note: Note) => draws.chance(0.5) ? Topic.publish(bulletin, note) : ActorRef.tell(target, note)
       yield* draws.pick<() => Effect.Effect<unknown, never, ActorSystem.ActorSystem>>([
         () => this.tell(send, draws),
-        () => Effect.zipRight(this.flood(target, draws.size(30, 400)), this.ask(target, draws)),
+        () => Effect.andThen(this.flood(target, draws.size(30, 400)), this.ask(target, draws)),
         () => this.read(target, draws),
         () => this.route(draws),
         () => this.dismiss(target, draws)
@@ -308,7 +307,7 @@ class Office {
 
   /** Hires a worker, and waits for its end. The watch may end with its thread, so it counts only when it fires. */
   private dismiss(employer: Desk, draws: Draws): Effect.Effect<void, never, ActorSystem.ActorSystem> {
-    return Effect.ignore(Effect.gen(this, function*() {
+    return Effect.ignore(Effect.gen({ self: this }, function*() {
       const { witness } = this
       const worker = yield* ActorRef.ask(employer, new Hire(), { timeout: this.patience(draws) })
       this.workers.push(worker.address)
@@ -320,7 +319,7 @@ class Office {
   }
 
   private tell<R>(send: (note: Note) => Effect.Effect<void, never, R>, draws: Draws): Effect.Effect<void, never, R> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { tempo } = this.run.configuration
       const sender = ++this.numbers
       for (let number = 0, count = draws.size(1, 20); number < count; number++) {
@@ -388,8 +387,8 @@ class Office {
       (ref) => ActorSystem.stop(ref)
     )
     return Effect.flatMap(one, (ref) => Receptionist.register(visitors, ref)).pipe(
-      Effect.repeatN(count - 1),
-      Effect.zipRight(Effect.sleep(millis)),
+      Effect.repeat({ times: count - 1 }),
+      Effect.andThen(Effect.sleep(millis)),
       Effect.scoped
     )
   }
@@ -401,7 +400,7 @@ class Office {
       Effect.suspend(() => {
         const { bytes } = wiretap
         return Effect.map(
-          Effect.zipRight(this.register(count, 0, tempo / 4), Effect.sleep(tempo / 4)),
+          Effect.andThen(this.register(count, 0, tempo / 4), Effect.sleep(tempo / 4)),
           () => wiretap.bytes - bytes
         )
       })
@@ -414,7 +413,7 @@ class Office {
 
   /** Waits for at least three heartbeats. A node that was lost is contacted less and less often. */
   private silence(): Effect.Effect<string | undefined> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const before = this.wiretap.contactsOf(passer)
       const { isOnNode, tempo } = this.run.configuration
       yield* Effect.sleep(3 * (isOnNode === true ? nodeHeartbeat : tempo))
@@ -481,7 +480,7 @@ class Office {
 
   /** Hires a worker at one desk, and lets another desk and this caller watch it. */
   private employ(employer: Desk, watcher: Desk, draws: Draws): Effect.Effect<void, never, System> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const system = yield* ActorSystem.ActorSystem
       const worker = yield* ActorRef.ask(employer, new Hire(), { timeout: this.patience(draws) })
       this.workers.push(worker.address)
@@ -502,14 +501,14 @@ class Office {
       }
       if (draws.chance(0.6)) yield* ActorRef.tell(worker, new Quit({ crashes: draws.chance(0.3) }))
       yield* this.ask(worker, draws)
-    }).pipe(Effect.catchAll(({ _tag }) => Effect.sync(() => this.run.count(events[_tag]))))
+    }).pipe(Effect.catch(({ _tag }) => Effect.sync(() => this.run.count(events[_tag]))))
   }
 
   /** Asks any desk through a router. */
   private route(draws: Draws): Effect.Effect<unknown, never, ActorSystem.ActorSystem> {
     return Effect.acquireUseRelease(
       Effect.orDie(Router.group(desks, { strategy: "round-robin" })),
-      (router) => Effect.repeatN(this.askRouter(router, draws), 2),
+      (router) => Effect.repeat(this.askRouter(router, draws), { times: 2 }),
       (router) => ActorSystem.stop(router)
     )
   }

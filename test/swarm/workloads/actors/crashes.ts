@@ -67,18 +67,18 @@ class Shift {
 
   /** Ends the thread and the actor. Returns the number of dead letters. */
   private kill(ref: ActorRef.ActorRef<never>, threads: Threads) {
-    return Effect.scoped(Effect.gen(this, function*() {
+    return Effect.scoped(Effect.gen({ self: this }, function*() {
       let letters = 0
       const { deadLetters } = yield* ActorSystem.ActorSystem
       const count = Stream.runForEach(
         deadLetters,
         ({ to }) => Effect.sync(() => to.path === ref.address.path && letters++)
       )
-      yield* Effect.zipRight(Effect.forkScoped(count), Effect.sleep(1))
+      yield* Effect.andThen(Effect.forkScoped(count), Effect.sleep(1))
       threads.running.forEach((kill) => kill(new Error(injected)))
       // the stop lets a new thread handle the waiting messages
       this.counted = 0
-      yield* Effect.zipRight(ActorSystem.stop(ref), Effect.sleep(50))
+      yield* Effect.andThen(ActorSystem.stop(ref), Effect.sleep(50))
       return letters
     }))
   }
@@ -99,7 +99,7 @@ class Shift {
     })
     const spawn = threads.provide(ActorSystem.spawn(ActorThread.make("file:///shift", behavior), { supervision }))
     return Effect.acquireUseRelease(spawn, (ref) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         for (let left = draws.between(2, 6); left > 0; left--) {
           const task = this.next(false)
           if (draws.chance(0.7)) yield* ActorRef.tell(ref, new Task(task))

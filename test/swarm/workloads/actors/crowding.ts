@@ -79,10 +79,10 @@ export const tellItself = (run: Run, draws: Draws): Effect.Effect<void> =>
       }
     }))
 
-    const spawn = yield* Effect.fork(ActorSystem.spawn(behavior, { mailbox: Mailbox.bounded(draws.size(1, 4)) }))
+    const spawn = yield* Effect.forkChild(ActorSystem.spawn(behavior, { mailbox: Mailbox.bounded(draws.size(1, 4)) }))
     for (const sender of [1, 2]) {
       const load = notes(sender, draws.between(1, 8))
-      yield* Effect.fork(
+      yield* Effect.forkChild(
         Effect.flatMap(Effect.flatten(spawn.await), (ref) => Effect.forEach(load, (note) => ActorRef.tell(ref, note)))
       )
     }
@@ -104,7 +104,7 @@ export const waitInRing = (run: Run, draws: Draws): Effect.Effect<void> =>
     const passOn = (to: ActorRef.ActorRef<Pass>, pass: Pass) =>
       draws.chance(0.8)
         ? ActorRef.tell(to, pass)
-        : Effect.catchAll(ActorRef.ask(to, pass, { timeout: Infinity }), () => Effect.sync(() => work.open--))
+        : Effect.catch(ActorRef.ask(to, pass, { timeout: Infinity }), () => Effect.sync(() => work.open--))
     const member = (index: number) =>
       Actor.make("member", { messages: [Pass], initial: () => null }).on({
         *Pass(state, { hops }) {
@@ -112,7 +112,7 @@ export const waitInRing = (run: Run, draws: Draws): Effect.Effect<void> =>
           if (hops > 0) {
             work.open++
             waiting.add(index)
-            yield* Effect.catchAllDefect(
+            yield* Effect.catchDefect(
               passOn(refs[(index + 1) % size]!, new Pass({ hops: hops - 1 })),
               (defect) => Effect.sync(() => onDefect(defect))
             )
@@ -130,7 +130,7 @@ export const waitInRing = (run: Run, draws: Draws): Effect.Effect<void> =>
     for (const ref of refs) {
       const load = Array.from({ length: draws.between(1, 5) }, () => new Pass({ hops: draws.between(1, 3) }))
       work.open += load.length
-      yield* Effect.fork(Effect.forEach(load, (pass) => ActorRef.tell(ref, pass)))
+      yield* Effect.forkChild(Effect.forEach(load, (pass) => ActorRef.tell(ref, pass)))
     }
     yield* untilDone(run, "a cycle of waiting actors is reported", work)
   })).pipe(Effect.orDie)
@@ -162,7 +162,11 @@ export const closeWithMessages = (run: Run, draws: Draws): Effect.Effect<void> =
     yield* Effect.gen(function*() {
       for (let left = draws.between(1, 4); left > 0; left--) refs.push(yield* ActorSystem.spawn(behavior, { shutdown }))
       for (let left = draws.size(1, 20); left > 0; left--) send(draws.between(0, 3))
-    }).pipe(Effect.provide(ActorSystem.layerLocal()), Effect.provide(Logger.add(logger)), Effect.orDie)
+    }).pipe(
+      Effect.provide(ActorSystem.layerLocal()),
+      Effect.provide(Logger.layer([logger], { mergeWithExisting: true })),
+      Effect.orDie
+    )
     yield* Effect.sleep(1) // the warning has a fiber of its own
 
     if (open > 0) run.count(stopDrops)

@@ -102,8 +102,8 @@ export const workshop = (run: Run, sender: number, draws: Draws): Effect.Effect<
         ActorRef.tell(one, new Quit({ crashes: draws.chance(0.7) }))
       ]).pipe(Effect.ignore, Effect.delay(draws.size(1, tempo / 4)))
     })
-    yield* together(Effect.replicate(Effect.repeatN(step, draws.between(1, 5)), 3)).pipe(
-      Effect.zipRight(system.stop(ref))
+    yield* together(Effect.replicate(Effect.repeat(step, { times: draws.between(1, 5) }), 3)).pipe(
+      Effect.andThen(system.stop(ref))
     )
     yield* Effect.sleep(tempo)
     if (open.size > 0) run.violation("a note is handled or reported", `the notes ${[...open]} of clerks have vanished`)

@@ -99,14 +99,14 @@ const services = {
 
 export type ServiceName = keyof typeof services
 
-export class Application extends Context.Tag("synod/swarm/BackedUp")<Application, {
+export class Application extends Context.Service<Application, {
   readonly services: ReadonlyMap<ServiceName, Service>
   /** Holds a lock for this time, and returns its token. */
   readonly lock: (millis: number) => Call<bigint>
-}>() {}
+}>()("synod/swarm/BackedUp") {}
 
 export const layer = (names: ReadonlyArray<ServiceName>) =>
-  Layer.scoped(
+  Layer.effect(
     Application,
     Effect.gen(function*() {
       const started = new Map<ServiceName, Service>()

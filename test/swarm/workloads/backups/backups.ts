@@ -9,7 +9,6 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import * as ClusterNode from "../../../../src/cluster/ClusterNode.js"
-import { provideMerge } from "../../../../src/edition/Layers.js"
 import * as Nodes from "../../../../src/lab/testing/Nodes.js"
 import { lostAfterOf } from "../../clusterNode.js"
 import type { Draws } from "../../Draws.js"
@@ -84,7 +83,7 @@ class Story {
     const { configuration, configuration: { options: { loadedStateBytes, pagedImageBytes, snapshotEvery } } } = this.run
     const replicas = { loadedStateBytes, pagedImageBytes, snapshotEvery, restarts: { intensity: 1_000 } }
     const lostAfter = Math.max(2_500, lostAfterOf(configuration))
-    return provideMerge(layer(this.names), ClusterNode.layer({ ...settings, lostAfter, replicas }))
+    return Layer.provideMerge(layer(this.names), ClusterNode.layer({ ...settings, lostAfter, replicas }))
   }
 
   clients(at: At<Services>): Effect.Effect<void> {
@@ -93,12 +92,14 @@ class Story {
     return callers(this.run, 4, (draws, caller) => {
       const node = draws.pick(this.fleet.names)
       if (caller === 0) return at(node, Effect.ignore(note))
-      return caller === 1 ? at(node, Effect.ignore(this.backUp(false))) : Effect.repeatN(this.write(at, draws), 2)
+      return caller === 1
+        ? at(node, Effect.ignore(this.backUp(false)))
+        : Effect.repeat(this.write(at, draws), { times: 2 })
     })
   }
 
   settle(at: At<Services>): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { fleet, run: { count, draws } } = this
       const chosen = draws.shuffled(this.backups).slice(0, 1)
       if (chosen.length > 0) count(events.duringFaults)
@@ -108,7 +109,7 @@ class Story {
       if (isStale) count(events.stale)
       let isLoaded = !isStale
       const load = Effect.repeat(Effect.delay(this.write(at, draws), 1), { while: () => isLoaded })
-      const writers = yield* Effect.forEach(isStale ? [] : [load, load], (one) => Effect.fork(one))
+      const writers = yield* Effect.forEach(isStale ? [] : [load, load], (one) => Effect.forkChild(one))
       yield* fleet.require(at, "a backup succeeds after the faults", () => this.backUp(isStale), node)
       isLoaded = false
       yield* Effect.forEach(writers, (writer) => Effect.flatten(writer.await))
@@ -145,7 +146,7 @@ class Story {
   }
 
   private restore(backup: Backup) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { count, draws, eventually, violation } = this.run
       const settings = { algorithm: draws.pick(algorithms), cluster: "restored" }
       const peers = draws.chance(0.3) ? ["r1", "r2"] : ["r1"]

@@ -4,12 +4,12 @@
  * Laws: an accepted request is handled, with its whole text. A key has one answer, also after its eviction. A durable actor
  * counts each request once. A stream has no gap.
  */
-import { Persisted } from "@effect/cluster/ClusterSchema"
-import * as Entity from "@effect/cluster/Entity"
-import * as Rpc from "@effect/rpc/Rpc"
+import { Persisted } from "effect/cluster/ClusterSchema"
+import * as Entity from "effect/cluster/Entity"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Actor from "../../../../src/actor/Actor.js"
@@ -171,7 +171,7 @@ export class Orders {
 
   /** Sends some messages, and waits only until they are stored. */
   readonly post = (draws: Draws) =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const shop = yield* Shop.client
       for (let left = draws.size(1, 5); left > 0; left--) {
         const sent = this.draw(draws, "post")
@@ -182,7 +182,7 @@ export class Orders {
 
   /** Sends a message that may be lost, because it is not persisted or because its sender cancels it. */
   readonly chat = (draws: Draws) =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const sent = this.draw(draws, "chat")
       const shop = (yield* Shop.client)(sent.id)
       const call: Effect.Effect<string | void, unknown> = shop[draws.pick(["Ask", "Hint", "Order"])]({

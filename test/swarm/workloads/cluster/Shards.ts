@@ -1,5 +1,5 @@
 /** The judge of shard locks. It sees the calls of the runners, and knows nothing of the machine behind them. */
-import type { RunnerStorage } from "@effect/cluster/RunnerStorage"
+import type { RunnerStorage } from "effect/cluster/RunnerStorage"
 import * as Effect from "effect/Effect"
 import { maxDrift } from "../../foundations/algorithms.js"
 import type { Run } from "../../Workload.js"
@@ -49,8 +49,8 @@ export class Shards {
         const holder = holders.get(shard)
         if (holder?.node === node) holder.until = Math.max(until, holder.until)
       }),
-      release: (address, shard) => Effect.zipRight(release(shard.toString()), storage.release(address, shard)),
-      releaseAll: (address) => Effect.zipRight(release(), storage.releaseAll(address))
+      release: (address, shard) => Effect.andThen(release(shard.toString()), storage.release(address, shard)),
+      releaseAll: (address) => Effect.andThen(release(), storage.releaseAll(address))
     }
   }
 }

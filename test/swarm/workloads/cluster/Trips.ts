@@ -4,23 +4,22 @@
  * Laws: an accepted workflow reaches its end. Each time it resumes, its finished steps give the same results, also if
  * the storage evicts meanwhile. A workflow that has ended does not run again.
  */
-import * as ClusterWorkflowEngine from "@effect/cluster/ClusterWorkflowEngine"
-import * as Activity from "@effect/workflow/Activity"
-import * as DurableClock from "@effect/workflow/DurableClock"
-import * as DurableDeferred from "@effect/workflow/DurableDeferred"
-import * as Workflow from "@effect/workflow/Workflow"
-import { WorkflowEngine } from "@effect/workflow/WorkflowEngine"
+import * as ClusterWorkflowEngine from "effect/cluster/ClusterWorkflowEngine"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
-import { provideMerge } from "../../../../src/edition/Layers.js"
+import * as Activity from "effect/workflow/Activity"
+import * as DurableClock from "effect/workflow/DurableClock"
+import * as DurableDeferred from "effect/workflow/DurableDeferred"
+import * as Workflow from "effect/workflow/Workflow"
+import { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import type { Draws } from "../../Draws.js"
 import type { Run } from "../../Workload.js"
 import { attempt } from "./calls.js"
 
 const workflow = (name: string) =>
-  Workflow.make({ name, payload: { id: Schema.String }, success: Schema.Int, idempotencyKey: ({ id }) => id })
+  Workflow.make(name, { payload: { id: Schema.String }, success: Schema.Int, idempotencyKey: ({ id }) => id })
 const [Trip, Booking] = [workflow("Trip"), workflow("Booking")]
 const Approval = DurableDeferred.make("approval")
 
@@ -53,7 +52,7 @@ export class Trips {
     const execute = Effect.delay(Effect.sync(() => ++this.executions), tempo / 2)
     const activity = Activity.make({ name: "work", success: Schema.Int, execute })
     const trip = Trip.toLayer(({ id }) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const progress = this.trips.get(id)!
         const steps = {
           activity,
@@ -76,7 +75,7 @@ export class Trips {
         return 0
       })
     )
-    return provideMerge(Layer.merge(trip, Booking.toLayer(() => activity)), ClusterWorkflowEngine.layer)
+    return Layer.provideMerge(Layer.merge(trip, Booking.toLayer(() => activity)), ClusterWorkflowEngine.layer)
   }
 
   private approve(id: string, progress: Progress) {
@@ -104,7 +103,7 @@ export class Trips {
   }
 
   /** Sends the missing signals. Returns a workflow that has not ended. */
-  readonly obstacle = Effect.gen(this, function*() {
+  readonly obstacle = Effect.gen({ self: this }, function*() {
     const open = [...this.trips].filter(([, { hasEnded, isAccepted }]) => isAccepted === true && hasEnded !== true)
     for (const [id, progress] of open) if (progress.isApproved !== true) yield* this.approve(id, progress)
     return open.map(([id, { results, steps }]) => `${id} waits for its ${steps[results.length]}`)[0]

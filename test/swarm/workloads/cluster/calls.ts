@@ -1,6 +1,6 @@
 /** What the callers of an Effect cluster may get instead of an answer. */
-import { Sharding } from "@effect/cluster/Sharding"
 import * as Cause from "effect/Cause"
+import { Sharding } from "effect/cluster/Sharding"
 import * as Effect from "effect/Effect"
 import { hasProperty } from "effect/Predicate"
 import type { Run } from "../../Workload.js"
@@ -22,7 +22,7 @@ export const attempt = <R>(
   call: Effect.Effect<unknown, unknown, R>,
   isExpected?: (text: string) => boolean
 ) =>
-  Effect.catchAllCause(
+  Effect.catchCause(
     call,
     (cause) =>
       Effect.map(Effect.flatMap(Sharding, ({ isShutdown }) => isShutdown), (isShutdown) => {

@@ -2,15 +2,14 @@
  * An application of `@effect/cluster` on `ClusterStorage`, with a runner at each member. `Shards`, `Orders` and `Trips`
  * have its laws. The command line contains these packages, so it needs none of the optional peers.
  */
-import { RunnerAddress } from "@effect/cluster/RunnerAddress"
-import { RunnerStorage } from "@effect/cluster/RunnerStorage"
-import { Sharding } from "@effect/cluster/Sharding"
-import * as ShardingConfig from "@effect/cluster/ShardingConfig"
-import type { WorkflowEngine } from "@effect/workflow/WorkflowEngine"
+import { RunnerAddress } from "effect/cluster/RunnerAddress"
+import { RunnerStorage } from "effect/cluster/RunnerStorage"
+import { Sharding } from "effect/cluster/Sharding"
+import * as ShardingConfig from "effect/cluster/ShardingConfig"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import { provideMerge } from "../../../../src/edition/Layers.js"
+import type { WorkflowEngine } from "effect/workflow/WorkflowEngine"
 import * as ClusterStorage from "../../../../src/services/effect-cluster/ClusterStorage.js"
 import type { Draws } from "../../Draws.js"
 import type { At, Run, Workload } from "../../Workload.js"
@@ -42,10 +41,9 @@ const makeLingering = (millis: number) => {
   return {
     counting: (sharding: Sharding["Type"]): Sharding["Type"] => ({
       ...sharding,
-      registerEntity: (entity, build, options) =>
-        sharding.registerEntity(entity, Effect.zipRight(count, build), options)
+      registerEntity: (entity, build, options) => sharding.registerEntity(entity, Effect.andThen(count, build), options)
     }),
-    layer: Layer.scopedDiscard(Effect.addFinalizer(() => entities > 0 ? linger : Effect.void))
+    layer: Layer.effectDiscard(Effect.addFinalizer(() => entities > 0 ? linger : Effect.void))
   }
 }
 
@@ -93,7 +91,7 @@ export const cluster: Workload = {
           return application.pipe(
             Layer.merge(storeOf === undefined ? Layer.empty : Layer.provide(orders.durableLayer(), storeOf(node))),
             Layer.updateService(Sharding, lingering.counting),
-            (entities) => provideMerge(entities, shardingAt(portOf(node))),
+            (entities) => Layer.provideMerge(entities, shardingAt(portOf(node))),
             Layer.updateService(RunnerStorage, (storage) => shards.judged(node, storage)),
             Layer.provide(ClusterStorage.layer({ maxBytes })),
             Layer.provide(ShardingConfig.layer({ ...config, runnerAddress })),

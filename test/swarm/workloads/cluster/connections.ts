@@ -1,16 +1,16 @@
 /** The connections between the runners of an Effect cluster, in memory. */
-import * as RunnerHealth from "@effect/cluster/RunnerHealth"
-import { RpcClientProtocol } from "@effect/cluster/Runners"
-import * as RunnerServer from "@effect/cluster/RunnerServer"
-import * as RpcClient from "@effect/rpc/RpcClient"
-import { RpcClientError } from "@effect/rpc/RpcClientError"
-import type { FromClientEncoded, FromServerEncoded } from "@effect/rpc/RpcMessage"
-import * as RpcServer from "@effect/rpc/RpcServer"
+import * as RunnerHealth from "effect/cluster/RunnerHealth"
+import { RpcClientProtocol } from "effect/cluster/Runners"
+import * as RunnerServer from "effect/cluster/RunnerServer"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Mailbox from "effect/Mailbox"
 import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
+import * as RpcClient from "effect/rpc/RpcClient"
+import { RpcClientError } from "effect/rpc/RpcClientError"
+import type { FromClientEncoded, FromServerEncoded } from "effect/rpc/RpcMessage"
+import * as RpcServer from "effect/rpc/RpcServer"
 import * as Scope from "effect/Scope"
 
 /** A queue whose messages a fiber of the current Scope handles. The reader of a `Mailbox` can miss its wake-up. */
@@ -70,18 +70,17 @@ export const makeConnections = (onKills?: (end: (port: number) => void) => void)
   const connector = Effect.map(
     Effect.scope,
     (runner) => (address: { readonly port: number }) =>
-      Effect.scopeWith((own) =>
-        Effect.zipRight(
-          Scope.addFinalizerExit(runner, (exit) => Scope.close(own as Scope.CloseableScope, exit)), // of `RcMap`
+      Effect.flatMap(Effect.scope, (own) =>
+        Effect.andThen(
+          Scope.addFinalizerExit(runner, (exit) => Scope.close(own as Scope.Closeable, exit)), // of `RcMap`
           connect(address)
-        )
-      )
+        ))
   )
 
   return (port: number) =>
     Layer.provide(RunnerServer.layerWithClients, [
-      Layer.scoped(RpcServer.Protocol, listen(port)),
-      Layer.scoped(RpcClientProtocol, connector),
+      Layer.effect(RpcServer.Protocol, listen(port)),
+      Layer.effect(RpcClientProtocol, connector),
       RunnerHealth.layerNoop
     ])
 }

@@ -18,7 +18,7 @@ import type { At, Run } from "../../Workload.js"
 type Node = DurableActors.DurableActors
 
 const State = Schema.Struct({ tenant: Schema.String, ticks: Schema.Int, luggage: Schema.String })
-const Repeat = Schema.Literal("never", "interval", "Cron")
+const Repeat = Schema.Literals(["never", "interval", "Cron"])
 
 /** Answers with the number of its event, or with 0 if it has no reminder. */
 class Open extends Actor.Request("Open", {
@@ -27,7 +27,7 @@ class Open extends Actor.Request("Open", {
 }) {}
 /** Answers with the last tenant. */
 class Close extends Actor.Request("Close", { success: Schema.String }) {}
-class Look extends Actor.Request("Look", { success: Schema.Tuple(Schema.String, Schema.Int) }) {}
+class Look extends Actor.Request("Look", { success: Schema.Tuple([Schema.String, Schema.Int]) }) {}
 class Tick extends Actor.Message("Tick", { tenant: Schema.String }) {}
 
 const Room = DurableActor.make("Room", {
@@ -37,7 +37,7 @@ const Room = DurableActor.make("Room", {
   initial: () => ({ tenant: "", ticks: 0, luggage: "" })
 })
 
-const eachSecond = Cron.unsafeParse("* * * * * *", "UTC")
+const eachSecond = Cron.parseUnsafe("* * * * * *", "UTC")
 
 interface Stay {
   readonly request: Open
@@ -76,7 +76,7 @@ export class Rooms {
   }))
 
   private open(id: string, fields: Pick<Open, "bytes" | "millis" | "repeat">) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const request = new Open({ ...fields, tenant: `t${this.stays.size}` })
       this.stays.set(request.tenant, { request, since: this.run.now(), ticks: 0, isOver: false })
       const number = yield* DurableActor.ask(yield* DurableActor.ref(Room, id), request)
@@ -130,7 +130,7 @@ export class Rooms {
   /** Fills the store with ever smaller luggage, leaves it full for a while, and deletes the luggage. */
   flood(at: At<Node>, draws: Draws): Effect.Effect<void> {
     const { configuration: { options, tempo }, count, isHealed, members, used } = this.run
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const ids: Array<string> = []
       let bytes = Math.floor(options.maxStateBytes! / 2)
       while (bytes >= 100 && !isHealed()) {
@@ -150,7 +150,7 @@ export class Rooms {
   }
 
   /** Deletes all luggage, and then each room whose reminder has fired once more. Returns a room that is left. */
-  readonly obstacle = Effect.gen(this, function*() {
+  readonly obstacle = Effect.gen({ self: this }, function*() {
     const ids = [...yield* Stream.runCollect(DurableActors.ids(Room))]
     const luggage = ids.filter((id) => id.startsWith("luggage"))
     for (const id of luggage) yield* this.close(id)

@@ -81,7 +81,7 @@ export const durable: Workload = {
             Layer.provide(actorsOf(start), ActorStore.layerRemote({ node: start.node, replicas: names }))
         },
         clients: (at) =>
-          Effect.zipRight(
+          Effect.andThen(
             Effect.forkScoped(visiting(run, at, () => subscribe(run, appends, subscriber))),
             clients(run, at, appends, rooms)
           ),
@@ -218,7 +218,7 @@ const subscribe = (run: Run, appends: Appends, subscriber: { last: number }) =>
           appends.observe(ids[0]!, number, event)
         }))
   ).pipe(
-    Effect.catchAll((error) =>
+    Effect.catch((error) =>
       Effect.sync(() => error._tag === "EventsLost" ? run.violation("events have no gap", error.message) : undefined)
     )
   )
@@ -246,6 +246,6 @@ const settle = (run: Run, at: At<Node>, appends: Appends, rooms: Rooms, subscrib
     run,
     at,
     "durable effects arrive",
-    Effect.catchAll(obstacle, (error) => Effect.succeed(error.message))
+    Effect.catch(obstacle, (error) => Effect.succeed(error.message))
   )
 }

@@ -8,7 +8,7 @@ import type { Run } from "../../Workload.js"
 /** What a step does besides. An effect appends `name!` to some actor, or leaves it as a dead letter. */
 export const effects = ["none", "send", "reminder", "job", "ask", "poison", "failure", "crash"] as const
 
-const fields = { name: Schema.String, effect: Schema.Literal(...effects), to: Schema.String, millis: Schema.Int }
+const fields = { name: Schema.String, effect: Schema.Literals(effects), to: Schema.String, millis: Schema.Int }
 
 /** Answers with the position of the name, from 1. */
 export class Append extends Actor.Request("Append", { payload: fields, success: Schema.Int, failure: Schema.String }) {}
@@ -52,7 +52,7 @@ export const journalOf = (run: Run, release: number, jobKeys: Map<string, string
       if (effect === "job") self.run(new Work({ name, millis }))
       if (effect !== "ask") return result
       const asked = Effect.flatMap(DurableActor.ref(Journal, to), DurableActor.ask(echo(name)))
-      return Effect.as(Effect.zipRight(Effect.catchAll(asked, Effect.die), Effect.sleep(millis / 4)), result)
+      return Effect.as(Effect.andThen(Effect.catch(asked, Effect.die), Effect.sleep(millis / 4)), result)
     }
   }), {
     Work: ({ millis, name }, { key }) =>

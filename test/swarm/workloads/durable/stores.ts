@@ -39,14 +39,13 @@ export const inMemory = (run: Run, partitions: number) => {
       return isLost ? new ActorStore.ActorStoreError({ detail: "the connection has ended" }) : Effect.void
     })
   return (name: string) =>
-    Layer.scoped(
+    Layer.effect(
       ActorStore.ActorStore,
       Effect.gen(function*() {
         const [node, network] = [NodeId.make(name), yield* Network]
         const made = yield* makeMemory({ node, network, partitions, maxBytes: options.maxStateBytes })
         const memory = shared ??= made
-        const far = <A, E>(call: Effect.Effect<A, E>) =>
-          Effect.zipLeft(Effect.zipRight(travel(name), call), travel(name))
+        const far = <A, E>(call: Effect.Effect<A, E>) => Effect.tap(Effect.andThen(travel(name), call), travel(name))
         const store: ActorStoreService = {
           ...made,
           coordinate: (writes, claims) => far(memory.coordinate(writes, claims)),

@@ -6,6 +6,7 @@
  * removed once. A damaged archive is refused. `onWake` comes first, and in the end the singleton is awake once.
  */
 import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
@@ -13,7 +14,6 @@ import * as ActorArchive from "../../../../src/durable/actors/ActorArchive.js"
 import type { ActorStore } from "../../../../src/durable/actors/ActorStore.js"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
 import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
-import { provideMerge } from "../../../../src/edition/Layers.js"
 import type { Draws } from "../../Draws.js"
 import type { At, Run, Workload } from "../../Workload.js"
 import { callers, together } from "../callers.js"
@@ -83,7 +83,7 @@ class Bank implements Surroundings {
       if (version === undefined) return stores[store]!(node)
       const type = vaultOf(run, this, version, node)
       this.hosts.set(node, { type, version })
-      return provideMerge(DurableActors.layer([type], options), stores[store]!(node))
+      return Layer.provideMerge(DurableActors.layer([type], options), stores[store]!(node))
     })
     run.onEvent(({ kind, node }) => {
       for (const keeper of this.keepers) if (kind === "kill" && keeper.node === node) this.keepers.delete(keeper)
@@ -118,7 +118,7 @@ class Bank implements Surroundings {
 
   /** Judges the stored messages that this node can read, and removes the dead letters. */
   private inspect(host: Host, draws: Draws) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (const { message } of yield* Stream.runCollect(DurableActors.reminders)) {
         if (message instanceof Credit) this.judgeWorth(message, host)
       }
@@ -186,7 +186,7 @@ class Bank implements Surroundings {
       Stream.runCollect(ActorArchive.exportStream),
       (pieces) => void (archive = Buffer.concat([...pieces]))
     )
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* fleet.require(at, "a host starts", () => this.hosted(node, () => DurableActors.ready), [node])
       yield* fleet.deploy({ store: 0 })
       yield* fleet.require(at, "an export succeeds", () => save, [node])
@@ -216,7 +216,7 @@ class Bank implements Surroundings {
   settle(at: At<ActorStore>): Effect.Effect<void> {
     const { draws, violation } = this.run
     const obstacle = (host: Host) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         this.broken.clear()
         yield* this.inspect(host, draws)
         const arrived = new Set<number>()

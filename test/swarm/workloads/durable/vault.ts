@@ -11,7 +11,7 @@ export const ways = ["send", "reminder", "job"] as const
 const credit = { number: Schema.Int, amount: Schema.Int }
 
 export class Grant extends Actor.Request("Grant", {
-  payload: { number: Schema.Int, way: Schema.Literal(...ways), to: Schema.String, millis: Schema.Int },
+  payload: { number: Schema.Int, way: Schema.Literals(ways), to: Schema.String, millis: Schema.Int },
   success: Schema.Void
 }) {}
 export class Credit extends Actor.Message("Credit", credit) {}

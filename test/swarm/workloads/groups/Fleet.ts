@@ -36,7 +36,7 @@ export class Fleet<P, S> {
   /** Restarts the nodes one by one, with a pause of up to `tempos` after each. */
   deploy(program: P, tempos = 0, nodes = this.names): Effect.Effect<void> {
     const { configuration: { tempo }, draws, isHealed, restart, tell } = this.run
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (const node of draws.shuffled(nodes)) {
         tell(`${node} gets the program ${JSON.stringify(program)}`)
         this.programs.set(node, program)
@@ -56,7 +56,7 @@ export class Fleet<P, S> {
     return Effect.forEach(nodes, (node) => {
       const found = at(
         node,
-        Effect.catchAll(Effect.suspend(() => check(node)), ({ message }) => Effect.succeed(message))
+        Effect.catch(Effect.suspend(() => check(node)), ({ message }) => Effect.succeed(message))
       )
       return this.run.eventually(
         property,

@@ -68,7 +68,7 @@ export const editedApply: Workload = {
           return Effect.all([calls, deploy], { concurrency: 2, discard: true })
         },
         settle: (at) =>
-          Effect.zipRight(
+          Effect.andThen(
             fleet.deploy("first", 0, reached),
             fleet.require(at, "no confirmed result changes", () => Effect.flatMap(running, ({ read }) => read(changed)))
           )

@@ -1,16 +1,22 @@
 /** The releases of a machine that lists payments, and the verdict that the manual gives for each edit. */
+import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Verdict } from "../../../../src/services/consensus/MachineChange.js"
 import { machine } from "../../../../src/services/consensus/ReplicatedStateMachine.js"
 import type { AnyMachine } from "./ownReplica.js"
 
-const amounts = { int: Schema.Int, number: Schema.Number, cents: Schema.BigInt, text: Schema.String }
+const amounts = { int: Schema.Int, number: Schema.Number, cents: Schema.BigIntFromString, text: Schema.String }
 
 const memos = {
   none: {},
   unused: { memo: Schema.optional(Schema.String) },
   optional: { memo: Schema.optional(Schema.String) },
-  default: { memo: Schema.optionalWith(Schema.String, { default: () => "-" }) },
+  default: {
+    memo: Schema.String.pipe(
+      Schema.withDecodingDefaultType(Effect.succeed("-")),
+      Schema.withConstructorDefault(Effect.succeed("-"))
+    )
+  },
   required: { memo: Schema.String }
 }
 
@@ -32,7 +38,7 @@ export interface Release {
 
 // the forms have different types
 const schemaOf = ({ amount = "int", memo = "none" }: Form = {}) =>
-  Schema.Struct({ ...memos[memo], amount: amounts[amount] }) as unknown as Schema.Schema<unknown>
+  Schema.Struct({ ...memos[memo], amount: amounts[amount] }) as unknown as Schema.Codec<unknown>
 
 export const write = (euros: number, { amount, memo = "none" }: Form = {}): unknown => ({
   ...memo !== "none" && memo !== "unused" && { memo: "-" },

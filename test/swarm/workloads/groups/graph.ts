@@ -31,7 +31,7 @@ export const graph = group("graph", [silent], (run) => {
         const source = draws.between(0, rows * columns - 1)
         if (run.allows("crash") && !run.isHealed() && crashes++ < maxCrashes) {
           const { crash } = yield* DistributedGraph.DistributedGraph
-          yield* Effect.fork(Effect.delay(crash(injected), draws.size(5, tempo / 2)))
+          yield* Effect.forkChild(Effect.delay(crash(injected), draws.size(5, tempo / 2)))
         }
         const found = draws.chance(0.5)
           ? yield* DistributedGraph.shortestPaths(source)

@@ -1,9 +1,8 @@
 /** A service without a replica, on nodes of its own. They suffer all faults, but keep their names and their disks. */
 import * as Effect from "effect/Effect"
-import type * as Layer from "effect/Layer"
+import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type * as ClusterNode from "../../../../src/cluster/ClusterNode.js"
-import { provideMerge } from "../../../../src/edition/Layers.js"
 import type { Network } from "../../../../src/network/Network.js"
 import type { Storage } from "../../../../src/storage/Storage.js"
 import { nodeLayer } from "../../clusterNode.js"
@@ -43,7 +42,7 @@ export const group = <S>(
       const fleet = new Fleet<unknown, S>(run, Array.from({ length }), (_, node, nodes) =>
         onNode === undefined
           ? layer(node, nodes)
-          : provideMerge(onNode(), nodeLayer(run.configuration, { node, nodes, joins: false, cluster: name })))
+          : Layer.provideMerge(onNode(), nodeLayer(run.configuration, { node, nodes, joins: false, cluster: name })))
       const within = (draws: Draws, node: string, millis: number) =>
         Effect.map(
           Effect.timeoutOption(operation(draws, node), millis),
@@ -63,7 +62,7 @@ export const group = <S>(
           const works = fleet.require(at, `${name} works after the faults`, (node) => within(run.draws, node, 60_000))
           if (onNode === undefined) return works
           const check = problem as Effect.Effect<string | undefined> // each of these nodes provides its `ClusterNode`
-          return Effect.zipRight(works, fleet.require(at, "members are ready", () => check))
+          return Effect.andThen(works, fleet.require(at, "members are ready", () => check))
         }
       }))
     })

@@ -10,9 +10,9 @@ import { expectingLogs } from "../expectedLogs.js"
 
 export type AnyMachine = Machine<unknown, unknown, unknown>
 
-export class OwnReplica extends Context.Tag("synod/swarm/OwnReplica")<OwnReplica, {
+export class OwnReplica extends Context.Service<OwnReplica, {
   readonly started: Effect.Effect<Replica<unknown, unknown, unknown>, Error>
-}>() {}
+}>()("synod/swarm/OwnReplica") {}
 
 /** Fails if the replica has refused to start, or has stopped. */
 export const running = Effect.tap(
@@ -44,7 +44,7 @@ export const drawReplicas = (run: Run, expectedLogs: RegExp) => {
       onSuccess: (replica) => ({ started: Effect.succeed(replica) }),
       onFailure: (error) => (run.tell(`${node} does not start: ${error.message}`), { started: Effect.fail(error) })
     })
-    return Layer.scoped(OwnReplica, start).pipe(
+    return Layer.effect(OwnReplica, start).pipe(
       Layer.provide(consensus),
       Layer.provide(expectingLogs(run, expectedLogs))
     )

@@ -49,7 +49,7 @@ class Program {
     this.names = [`p${number}`, `q${number}`]
   }
 
-  readonly perform = Effect.scoped(Effect.gen(this, function*() {
+  readonly perform = Effect.scoped(Effect.gen({ self: this }, function*() {
     yield* together(["a", "b"].map((owner) => this.lock(`${this.number}${owner}`, [], 3)))
     for (const end of this.stragglers) yield* end
     yield* (yield* DistributedLock).acquireAll(this.names)
@@ -74,7 +74,7 @@ class Program {
     depth: number
   ): Effect.Effect<void, never, DistributedLock | Scope.Scope> {
     const { draws, run: { allows, configuration: { tempo }, count, tell } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* Effect.sleep(draws.size(1, tempo / 2))
       if (depth === 0) return
       const [name, mode] = [
@@ -91,7 +91,7 @@ class Program {
           () => Effect.sync(() => (tell(`${path} leaves ${name}`), this.inside.delete(body)))
         )
       }).pipe(
-        Effect.catchAll(({ _tag }) =>
+        Effect.catch(({ _tag }) =>
           Effect.sync(() => (tell(`${path} fails: ${_tag}`), _tag === "LockDeadlock" && count(deadlock)))
         )
       )

@@ -64,7 +64,7 @@ class Rollout {
   }
 
   private pay(node: string) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const [replica, amount] = [yield* running, ++this.payments]
       const { command, result } = this.started.get(node)!
       const position = yield* Effect.tapError(
@@ -81,7 +81,7 @@ class Rollout {
   }
 
   private look(node: string) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const least = this.list.length
       const all = yield* (yield* running).read((state) => state as ReadonlyArray<unknown>)
       if (all.length < least) this.run.violation("no stale read", `${node} has ${all.length} payments of ${least}`)
@@ -99,7 +99,7 @@ class Rollout {
   private serve(at: At<OwnReplica>): Effect.Effect<void> {
     const { hasBrokenMigration, version = 1 } = this.release
     return this.fleet.require(at, "each node serves its release", (node) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const inForce = (yield* (yield* running).status).version
         if (inForce !== (hasBrokenMigration ? 1 : version)) return `version ${inForce} is in force`
         yield* this.pay(node)
@@ -109,7 +109,7 @@ class Rollout {
 
   perform(at: At<OwnReplica>, steps: ReadonlyArray<Step>): Effect.Effect<void> {
     const { fleet, run } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       // the members with `minVersion` stop if the first command has version 1
       const others = fleet.names.filter((node) => fleet.programs.get(node) !== this.release)
       if (others.length > 0) yield* Effect.delay(fleet.deploy(this.release, 2, others), 8 * run.configuration.tempo)
@@ -132,7 +132,7 @@ class Rollout {
 
   private Rolling(at: At<OwnReplica>, next: Release): Effect.Effect<void> {
     const { fleet, run } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const isRaised = (next.version ?? 1) > (this.release.version ?? 1)
       if (isRaised && fleet.names.length > 1 && run.draws.chance(0.3)) {
         for (const release of [next, this.release]) yield* fleet.deploy(release, 4, ["x1"])
@@ -151,7 +151,7 @@ class Rollout {
 
   private Unsafe(at: At<OwnReplica>, next: Release): Effect.Effect<void> {
     const { fleet, run } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const node = run.draws.pick(fleet.names)
       yield* fleet.deploy(next, 1, [node])
       const served = () => run.violation("an unsafe release is refused", `${node} serves ${JSON.stringify(next)}`)

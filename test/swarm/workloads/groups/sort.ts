@@ -15,7 +15,7 @@ const external = "sort: a temporary file"
 
 /** The temporary files of one process, in memory. */
 const scratchFiles = ({ count, draws, violation }: Run) =>
-  Layer.scoped(
+  Layer.effect(
     ScratchFiles,
     Effect.gen(function*() {
       const files = new Set<Array<number>>()

@@ -66,7 +66,7 @@ export class Claims {
     const attempt = name === election
       ? client.elections.whileLeading(name, value, body, options)
       : client.locks.withLock(name, body, options)
-    return Effect.catchAll(
+    return Effect.catch(
       draws.chance(0.15) ? Effect.timeout(attempt, draws.size(1, 2 * tempo)) : attempt,
       ({ _tag, message }) =>
         Effect.sync(() => {

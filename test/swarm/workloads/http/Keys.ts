@@ -2,9 +2,9 @@
  * The clients of the keys: through `synod/client`, and with plain requests to single members. The history of each key
  * is linearizable, and `Changes` judges the watches and the listings.
  */
-import type * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
+import type * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientRequest from "effect/http/HttpClientRequest"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as History from "../../../../src/lab/consistency/History.js"
@@ -44,7 +44,7 @@ type Failure = Pick<LeaseNotFound | WriteError, "_tag" | "executed" | "message">
 
 /** These calls hold no lock. */
 const unlocked = <A>(call: Effect.Effect<A, Failure | LockLost>): Effect.Effect<A, Failure> =>
-  Effect.catchAll(call, (error) => error._tag === "LockLost" ? Effect.die(error) : Effect.fail(error))
+  Effect.catch(call, (error) => error._tag === "LockLost" ? Effect.die(error) : Effect.fail(error))
 
 export class Keys {
   /** One for each cluster. A restore begins the next one. */
@@ -159,18 +159,18 @@ export class Keys {
   backUp(http: HttpClient.HttpClient, origin: string, draws: Draws): Effect.Effect<void> {
     const { run } = this
     const level = draws.pick(["linearizable", "stale"])
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const response = yield* http.get(`${origin}/backup?level=${level}`)
       const [first = "", ...rest] = (yield* response.text).trimEnd().split("\n")
       if (response.status !== 200) return
       run.used("backups")
       const [head, lines] = [readHead(first), rest.map(readLine)]
       const entries = lines.flatMap((line) => line?._tag === "Entry" ? [line.entry] : [])
-      if (head._tag === "Left" || head.right.keys !== entries.length || lines.at(-1)?._tag !== "End") {
+      if (head._tag === "Left" || head.success.keys !== entries.length || lines.at(-1)?._tag !== "End") {
         return run.violation("a backup is whole", `${first} has ${entries.length} keys, and ends with ${rest.at(-1)}`)
       }
       const content = new Map(entries.flatMap(({ key, value }) => key.startsWith(prefix) ? [[key, value]] : []))
-      if (level !== "stale") this.changes.onListing({ revision: head.right.revision, content })
+      if (level !== "stale") this.changes.onListing({ revision: head.success.revision, content })
     }).pipe(Effect.timeout(20 * run.configuration.tempo), Effect.ignore)
   }
 
@@ -181,7 +181,7 @@ export class Keys {
     const request = input._tag === "Put"
       ? HttpClientRequest.bodyText(HttpClientRequest.put(url), input.value)
       : input._tag === "Cas"
-      ? HttpClientRequest.bodyUnsafeJson(HttpClientRequest.post(`${url}/cas`), {
+      ? HttpClientRequest.bodyJsonUnsafe(HttpClientRequest.post(`${url}/cas`), {
         expected: input.from,
         value: input.to
       })
@@ -205,7 +205,7 @@ export class Keys {
 
   /** Lists the keys page by page. */
   list(client: ClientService, draws: Draws): Effect.Effect<Listing, Compacted | ReadError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const limit = draws.between(1, 5)
       let page = yield* client.list(prefix, { limit })
       const { count, revision } = page
@@ -228,7 +228,7 @@ export class Keys {
   mirror(client: ClientService, id: number): Effect.Effect<never> {
     const { run } = this
     const draws = run.draws.fork(`mirror ${id}`)
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const start = yield* this.list(client, draws)
       const take = this.changes.watch(start)
       this.mirrors.set(id, start.content)
@@ -238,14 +238,14 @@ export class Keys {
       )
       run.violation("a watch has no end", `that of mirror ${id} has ended`)
     }).pipe(
-      Effect.catchAll(({ _tag, message }) =>
+      Effect.catch(({ _tag, message }) =>
         Effect.sync(() => {
           run.tell(`mirror ${id}: ${message}`)
           if (_tag === "Compacted") run.count(events.compacted)
           else if (_tag !== "Unavailable") run.violation("a valid request is accepted", `${_tag}: ${message}`)
         })
       ),
-      Effect.zipRight(Effect.sleep(run.configuration.tempo)),
+      Effect.andThen(Effect.sleep(run.configuration.tempo)),
       Effect.forever
     )
   }

@@ -2,9 +2,9 @@
  * Clients whose keys, leases and locks lie close together. Ordinary keys and claims never replace each other, a lease
  * serves only its owner, and a holder hears when an operator ends its claim.
  */
-import type * as HttpClient from "@effect/platform/HttpClient"
-import * as Request from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
+import type * as HttpClient from "effect/http/HttpClient"
+import * as Request from "effect/http/HttpClientRequest"
 import * as Option from "effect/Option"
 import type { ClientService } from "../../../../src/server/client/Client.js"
 import type { Draws } from "../../Draws.js"
@@ -77,7 +77,7 @@ export class Neighbours {
 
   private useLease(name: string, origin: string, other: string, draws: Draws) {
     const { parties: { others, owner }, run } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const since = run.now()
       const { lease } = yield* owner.leases.grant(1_000 * ttl)
       const [key, url] = [`${name}/${lease}`, `${origin}/locks/${encodeURIComponent(name)}`]
@@ -88,7 +88,7 @@ export class Neighbours {
           else if (run.now() - since < 500 * ttl) run.violation("locks and leases belong to their owners", what)
         })
       const succeeds = Effect.as(true)
-      const claim = this.send(Request.bodyUnsafeJson(Request.post(url), { lease }))
+      const claim = this.send(Request.bodyJsonUnsafe(Request.post(url), { lease }))
       const whileClaimed = (check: Effect.Effect<void>) =>
         Effect.flatMap(claim, ({ token }) => token === undefined ? Effect.void : check)
       const elsewhere = `${other}/kv/${encodeURIComponent(key)}`
@@ -100,11 +100,11 @@ export class Neighbours {
         () => "unread"
       )
       yield* draws.pick<Effect.Effect<unknown, unknown>>([
-        Effect.zipRight(
+        Effect.andThen(
           owner.putBytes(key, { bytes, lease, contentType: "image/png" }),
           never(`the key ${key} holds a lock`, Effect.map(owner.locks.look(name), ({ holder }) => holder !== null))
         ),
-        Effect.zipRight(
+        Effect.andThen(
           hasSeenLease,
           whileClaimed(never(`${key} was overwritten`, Effect.map(overwrite, (answer) => !("executed" in answer))))
         ),
@@ -126,7 +126,7 @@ export class Neighbours {
   /** If its claim has ended, the holder waits until it hears of that. */
   private endClaim(name: string, origin: string) {
     const { locks } = this.parties.owner
-    const body = Effect.gen(this, function*() {
+    const body = Effect.gen({ self: this }, function*() {
       const { holder } = yield* locks.look(name)
       const { released } = yield* this.send(
         Request.del(`${origin}/elections/${encodeURIComponent(name)}/${holder?.lease}`)
@@ -145,7 +145,7 @@ export class Neighbours {
         onFailure: ({ message }) => message,
         onSuccess: ({ entries }) => {
           const has = (key: string) => entries.some((one) => one.key === key && one.value === "ordinary")
-          const lost = Option.fromNullable(this.ordinary.find((key) => !has(key)))
+          const lost = Option.fromNullishOr(this.ordinary.find((key) => !has(key)))
           if (Option.isSome(lost)) this.run.violation("a lock changes no ordinary key", `${lost.value} is lost`)
           return undefined
         }

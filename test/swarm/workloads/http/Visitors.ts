@@ -1,7 +1,7 @@
 /** The clients of the HTTP servers, with their judges. They run on simulated nodes and on real processes alike. */
-import * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
+import * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientRequest from "effect/http/HttpClientRequest"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Client from "../../../../src/server/client/Client.js"
@@ -77,7 +77,7 @@ export class Visitors {
   }
 
   /** Requires that each member serves. */
-  readonly ready: Effect.Effect<void> = Effect.scoped(Effect.gen(this, function*() {
+  readonly ready: Effect.Effect<void> = Effect.scoped(Effect.gen({ self: this }, function*() {
     const plain = yield* this.plain("writer")
     for (const node of this.run.members()) {
       yield* this.run.eventually("each member serves", health(plain, this.way.originOf(node)))
@@ -89,7 +89,7 @@ export class Visitors {
     Effect.scoped(Effect.flatMap(this.plain("writer"), (plain) => health(plain, this.way.originOf(node))))
 
   /** Runs until the healing. */
-  readonly clients: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly clients: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { claims, hasTokens, keys, mirrors, run, scope } = this
     const [one, other, plain] = [
       yield* this.client("writer"),
@@ -106,7 +106,7 @@ export class Visitors {
     for (let id = 0; id < mirrors; id++) yield* Effect.forkIn(keys.mirror(id === 0 ? one : other, id), scope)
     if (claims) yield* Effect.forkIn(claims.observe(other), scope)
     if (hasTokens) yield* Effect.forkIn(this.revocation, scope)
-    this.checks = Effect.gen(this, function*() {
+    this.checks = Effect.gen({ self: this }, function*() {
       yield* this.ready
       yield* keys.settle(one, mirrors)
       yield* claims?.settle(one) ?? Effect.void
@@ -128,7 +128,7 @@ export class Visitors {
       const burst = Array.from({ length: draws.size(1, 4) }, () => keys.byClient(client, draws))
       return Effect.all(burst, { concurrency: "unbounded" })
     })
-  }).pipe((clients) => Effect.suspend(() => Scope.extend(clients, this.scope)))
+  }).pipe((clients) => Effect.suspend(() => Scope.provide(clients, this.scope)))
 
   readonly settle: Effect.Effect<void> = Effect.suspend(() => this.checks)
 
@@ -156,11 +156,11 @@ export class Visitors {
   }
 
   /** The token of a guest is revoked while it watches. */
-  private readonly revocation: Effect.Effect<void> = Effect.scoped(Effect.gen(this, function*() {
+  private readonly revocation: Effect.Effect<void> = Effect.scoped(Effect.gen({ self: this }, function*() {
     const { configuration: { tempo }, count, draws } = this.run
     const guest = yield* this.client("guest")
     this.guestProblem = "it still watches"
-    yield* Effect.fork(Effect.delay(
+    yield* Effect.forkChild(Effect.delay(
       Effect.sync(() => {
         this.isRevoked = true
         this.way.setTokens(tokenFile(["writer", "neighbour", "reader"]))
@@ -203,5 +203,5 @@ const health = (plain: HttpClient.HttpClient, origin: string): Effect.Effect<str
   plain.get(`${origin}/health`).pipe(
     Effect.flatMap((response) => Effect.map(response.text, (text) => response.status === 200 ? undefined : text)),
     Effect.timeout("5 seconds"),
-    Effect.catchAll(({ message }) => Effect.succeed(message))
+    Effect.catch(({ message }) => Effect.succeed(message))
   )

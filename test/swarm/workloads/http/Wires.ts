@@ -18,7 +18,7 @@ type Host = (task: () => void) => void
 const makeHost: Effect.Effect<Host, never, Scope.Scope> = Effect.gen(function*() {
   const tasks = yield* Queue.unbounded<() => void>()
   yield* Effect.forkScoped(Effect.forever(Effect.map(Queue.take(tasks), (task) => task())))
-  return (task) => void Queue.unsafeOffer(tasks, task)
+  return (task) => void Queue.offerUnsafe(tasks, task)
 })
 
 const errorOf = (code: string, syscall: string): Error =>
@@ -134,7 +134,7 @@ export class Wires {
     node: string,
     server: Pick<Http.Server, "closeAllConnections" | "emit" | "once">
   ): Effect.Effect<void, never, Scope.Scope> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const listener = { host: yield* makeHost, server, isAccepting: true, connections: new Set<Connection>() }
       server.once("close", () => listener.isAccepting = false)
       this.listeners.set(node, listener)

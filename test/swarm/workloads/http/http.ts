@@ -2,19 +2,20 @@
  * The member and the HTTP server of `synod node` at each node, and their clients outside of the nodes. The clients change
  * between the members as these fail, stop and are replaced, and as their own connections are reset or cut.
  */
-import * as FetchHttpClient from "@effect/platform/FetchHttpClient"
-import * as HttpClient from "@effect/platform/HttpClient"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
+import * as FetchHttpClient from "effect/http/FetchHttpClient"
+import * as HttpClient from "effect/http/HttpClient"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import { Tokens } from "../../../../src/cluster/http/tokens.js"
 import * as NodeId from "../../../../src/core/NodeId.js"
 import { Network } from "../../../../src/network/Network.js"
+import * as OldHttpClient from "../../../../src/old/platform/HttpClient.js"
 import type { DataFolder } from "../../../../src/server/dataFolder.js"
 import * as Server from "../../../../src/server/http/server.js"
 import * as Member from "../../../../src/server/member.js"
@@ -44,9 +45,9 @@ export const http: Workload = {
       const site = new Site(run, yield* Wires.make(run))
       const visitors = new Visitors(run, site, yield* Effect.scope)
       return use<KeyValue>({
-        layer: (start, consensus) => Layer.scoped(KeyValue, site.serve(start, consensus)),
+        layer: (start, consensus) => Layer.effect(KeyValue, site.serve(start, consensus)),
         clients: () => Effect.all([site.faults, visitors.clients], { concurrency: "unbounded", discard: true }),
-        settle: (at) => Effect.zipRight(visitors.settle, site.settle(at, visitors)),
+        settle: (at) => Effect.andThen(visitors.settle, site.settle(at, visitors)),
         judge: () => visitors.judge(),
         hasIdentity: true,
         backUp: Effect.map(
@@ -55,7 +56,7 @@ export const http: Workload = {
             revision,
             onRestore: () => visitors.keys.onRestore(entries),
             restore: (start) =>
-              Effect.zipRight(
+              Effect.andThen(
                 restore(start),
                 site.folderOf(start.node).writeIdentity({
                   backup: { sha256: "0".repeat(64), revision, members: start.nodes.toSorted() }
@@ -111,9 +112,9 @@ class Site implements Way {
 
   /** Runs a member as `synod node` does. */
   serve({ hasWrongStore = false, node, nodes }: Start, consensus: ReturnType<Ground["layer"]>) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { configuration: { foundation, state }, count, violation } = this.run
-      const ofMember = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+      const ofMember = yield* Scope.fork(yield* Effect.scope, "sequential")
       const config = {
         id: NodeId.make(node),
         nodes,
@@ -121,17 +122,17 @@ class Site implements Way {
         store: (state === "disk") === hasWrongStore ? "memory" as const : "disk" as const,
         folder: this.folderOf(node)
       }
-      const member = yield* Scope.extend(
+      const member = yield* Scope.provide(
         Member.assemble(config, yield* Network, consensus, Layer.succeed(Storage, yield* Storage)),
         ofMember
       )
       yield* Effect.forkScoped(
         Effect.map(member.outvoted, (why) => hasWrongStore ? count(outvoted) : violation("members are alike", why))
       )
-      const tokens = this.tokens === undefined ? undefined : Either.getOrThrow(Tokens.parse(this.tokens))
-      const reload = yield* Effect.makeLatch()
+      const tokens = this.tokens === undefined ? undefined : Result.getOrThrow(Tokens.parse(this.tokens))
+      const reload = yield* Latch.make()
       yield* Effect.forkScoped(Effect.map(reload.await, () => tokens?.replace(this.tokens!)))
-      this.reloads.set(node, () => reload.unsafeOpen())
+      this.reloads.set(node, () => reload.openUnsafe())
       const { maxInFlight } = this
       const server = yield* Server.makeUnbound({ ...member, algorithm: foundation, tokens, maxValueBytes, maxInFlight })
       yield* this.wires.listen(node, server.http)
@@ -143,12 +144,15 @@ class Site implements Way {
   }
 
   /** The HTTP client of browsers, with connections of its own. */
-  readonly http: Effect.Effect<HttpClient.HttpClient, never, Scope.Scope> = Effect.gen(this, function*() {
+  readonly http: Effect.Effect<HttpClient.HttpClient, never, Scope.Scope> = Effect.gen({ self: this }, function*() {
     const { draws, tell } = this.run
     const agent = this.wires.agent(draws.chance(0.8))
     yield* Effect.addFinalizer(() => Effect.sync(() => agent.destroy()))
     const layer = Layer.provide(FetchHttpClient.layer, Layer.succeed(FetchHttpClient.Fetch, fetchOver(agent, tell)))
-    return HttpClient.withTracerDisabledWhen(Context.get(yield* Layer.build(layer), HttpClient.HttpClient), () => true)
+    return OldHttpClient.withTracerDisabledWhen(
+      Context.get(yield* Layer.build(layer), HttpClient.HttpClient),
+      () => true
+    )
   })
 
   /** A removed member that still runs says so, if it can ask the leader. */
@@ -171,7 +175,7 @@ class Site implements Way {
   }
 
   /** Disturbs the connections of the clients, until the healing. */
-  readonly faults: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly faults: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { run, wires } = this
     const { configuration: { tempo }, draws } = run
     const allowed = ["reset of clients", "cut of clients"].filter((fault) => run.allows(fault))

@@ -1,7 +1,7 @@
 /** Valid writes with one slip of their client. A member must refuse each one, and never ignore the slip. */
-import type * as HttpClient from "@effect/platform/HttpClient"
-import * as Request from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
+import type * as HttpClient from "effect/http/HttpClient"
+import * as Request from "effect/http/HttpClientRequest"
 import type { Draws } from "../../Draws.js"
 import type { Run } from "../../Workload.js"
 

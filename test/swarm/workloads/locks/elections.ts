@@ -8,7 +8,6 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { provideMerge } from "../../../../src/edition/Layers.js"
 import * as ReplicatedStateMachine from "../../../../src/services/consensus/ReplicatedStateMachine.js"
 import * as FailureDetector from "../../../../src/services/detector/FailureDetector.js"
 import * as LeaderElection from "../../../../src/services/detector/LeaderElection.js"
@@ -40,10 +39,10 @@ export const elections: Workload = {
       const interval = run.draws.size(run.configuration.tempo / 3, run.configuration.tempo)
       const leaders = new Leaders(run)
       run.used(isOmega ? "election by a detector" : "election by terms")
-      const byTerms = provideMerge(LeaderElection.layerConsensus(Office), Office.layer)
+      const byTerms = Layer.provideMerge(LeaderElection.layerConsensus(Office), Office.layer)
       const layerOf = <E, R>(node: string, detector: () => Layer.Layer<FailureDetector.EventuallyPerfect, E, R>) =>
-        provideMerge(
-          Layer.scopedDiscard(Effect.forkScoped(Effect.ignore(leaders.serve(node)))),
+        Layer.provideMerge(
+          Layer.effectDiscard(Effect.forkScoped(Effect.ignore(leaders.serve(node)))),
           isOmega ? Layer.merge(Layer.provide(LeaderElection.layerOmega, detector()), Office.layer) : byTerms
         )
       return use<LeaderElection.LeaderElection | Office>({

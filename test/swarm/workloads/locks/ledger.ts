@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema"
 import * as ReplicatedStateMachine from "../../../../src/services/consensus/ReplicatedStateMachine.js"
 
-const Write = Schema.Struct({ name: Schema.String, token: Schema.BigIntFromSelf, share: Schema.Number })
+const Write = Schema.Struct({ name: Schema.String, token: Schema.BigInt, share: Schema.Number })
 
 export class Ledger extends ReplicatedStateMachine.Tag<Ledger>()("Ledger", {
   command: Write,

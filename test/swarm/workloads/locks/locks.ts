@@ -47,7 +47,7 @@ export const locks: Workload = {
           const form = draws.pick(allowed)
           run.used(`${form} locks`)
           const attempt = new Attempt(run, holds, service, ledger, draws, node)[form]()
-          return Effect.catchAll(
+          return Effect.catch(
             draws.chance(0.15) ? Effect.timeout(attempt, draws.size(1, 500)) : attempt,
             (error) =>
               Effect.sync(() =>
@@ -60,7 +60,7 @@ export const locks: Workload = {
       return use<DistributedLock | Ledger>({
         layer: () => Layer.merge(DistributedLock.layer({ lease }), Ledger.layer),
         clients: (at) =>
-          Effect.zipRight(
+          Effect.andThen(
             Effect.forkScoped(follow(run, at)),
             callers(run, run.draws.between(2, 6), (draws, caller) => {
               // callers that move on would soon all wait at a paused node, and nobody would take its lock
@@ -175,7 +175,7 @@ class Attempt implements Record<typeof forms[number], () => Outcome> {
       const granted = this.ask(name, share, options.fairness !== undefined)
       return this.service.withLock(name, { ...this.patience(), ...options })((grant) => {
         const use = granted(grant.token)
-        return Effect.ensuring(Effect.zipRight(this.work(use, grant, share), inside(grant)), Effect.sync(use))
+        return Effect.ensuring(Effect.andThen(this.work(use, grant, share), inside(grant)), Effect.sync(use))
       })
     })
   }
@@ -202,7 +202,7 @@ class Attempt implements Record<typeof forms[number], () => Outcome> {
       if (!run.allows("writes under locks")) return Effect.map(stay, use)
       run.used("writes under locks")
       // the end of a short stay interrupts the write
-      return Effect.map(Effect.raceFirst(stay, Effect.zipRight(write, Effect.never)), use)
+      return Effect.map(Effect.raceFirst(stay, Effect.andThen(write, Effect.never)), use)
     })
   }
 }
@@ -248,7 +248,7 @@ const settle = (run: Run, holds: Holds, at: At<DistributedLock | Ledger>): Effec
     const hold = Effect.suspend(() => {
       const granted = holds.ask({ name, node: "a node without faults", share: 1 })
       return service.withLock(name, { timeout: 10 * tempo })(({ token }) =>
-        Effect.zipRight(Effect.sync(() => granted(token)), Effect.sleep(tempo / 4))
+        Effect.andThen(Effect.sync(() => granted(token)), Effect.sleep(tempo / 4))
       )
     })
     return yield* Effect.as(together([hold, hold]), undefined) // one of them waits, and must learn of its grant
@@ -257,6 +257,6 @@ const settle = (run: Run, holds: Holds, at: At<DistributedLock | Ledger>): Effec
     run,
     at,
     "each lock becomes free",
-    Effect.catchAll(check, ({ message }) => Effect.succeed(message))
+    Effect.catch(check, ({ message }) => Effect.succeed(message))
   )
 }

@@ -5,7 +5,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import { invariant, textOf } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"

@@ -11,7 +11,7 @@
  * Whatever the gate holds back has not begun, so its sender turns to the next owner without a risk.
  */
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Partition } from "../Feature.js"
 import type { Environment } from "../partition/Environment.js"
 import { cached } from "../schemas/manifests.js"

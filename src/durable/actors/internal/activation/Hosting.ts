@@ -1,6 +1,6 @@
 /** The partitions that a node owns. It passes what arrives to activations and features, and starts and stops actors. */
-import * as Durations from "../../../../edition/time/Durations.js"
 import { isDurable, type Outgoing, type Pending } from "../../../../protocols/durable-actors/Types.js"
+import * as Durations from "../../../../time/Durations.js"
 import { invariant, textOf } from "../errors.js"
 import type { Feature, Host, Partition } from "../Feature.js"
 import type { Environment } from "../partition/Environment.js"

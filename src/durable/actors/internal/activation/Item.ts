@@ -6,8 +6,8 @@ import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { Restarts } from "../../../../actor/internal/Restarts.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import * as Standstill from "../../../../edition/time/Standstill.js"
+import * as Durations from "../../../../time/Durations.js"
+import * as Standstill from "../../../../time/Standstill.js"
 import { textOf } from "../errors.js"
 import type * as records from "../rows/records.js"
 import { fullDetail } from "../runtime/Capacity.js"
@@ -66,7 +66,7 @@ export abstract class Item implements MailboxItem {
     const crashes = ++this.crashes
     const delay = Effect.suspend(() =>
       crashes <= supervision.intensity && supervision.decide(cause) === "restart"
-        ? Effect.zipLeft((this.restarts ??= new Restarts(supervision, tasks.now)).delay(cause), Durations.sleep(1))
+        ? Effect.tap((this.restarts ??= new Restarts(supervision, tasks.now)).delay(cause), Durations.sleep(1))
         : Effect.succeed(false)
     )
     const isAwaited = () => this.call !== undefined || actor.mailbox.calls > 0

@@ -11,6 +11,7 @@
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { invariant } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
 import type { Runnable } from "../runtime/Scheduler.js"
@@ -126,7 +127,7 @@ export class Lifecycle {
   /** Interrupts that fiber. The result waits until it has ended, or has been abandoned after its timeout. */
   interrupt(fiber: AnyFiber): Effect.Effect<void> {
     interrupt(fiber)
-    return Effect.async((resume) => {
+    return Microtask.callback((resume) => {
       this.onAbandoned = () => resume(Effect.void)
       fiber.addObserver(this.onAbandoned)
     })

@@ -12,9 +12,10 @@ import { statSync } from "node:fs"
 import { join } from "node:path"
 import type { Plan } from "../../../../cluster/internal/settings/plan.js"
 import { actorMachine, describeFolder } from "../../../../cluster/internal/storeFolder.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { isHost } from "../../../../protocols/durable-actors/Imports.js"
 import type { View } from "../../../../protocols/durable-actors/Rows.js"
+import * as Durations from "../../../../time/Durations.js"
 import { hostsIn } from "../hosts/notes.js"
 import { markRow } from "../rows/records.js"
 import { hashed, pausedStore, pauseKey } from "../rows/rowKeys.js"
@@ -65,7 +66,7 @@ export const guardCopy = ({ hasNoFolder, id, isRestoring, store: place }: Plan, 
     while (isInDoubt()) {
       if (yield* isMajorityInDoubt(store, view)) {
         yield* pause(store, view)
-        yield* Effect.logWarning(`synod: ${describeFolder(place.data)} is a copy, and therefore ${pausedStore}`)
+        yield* ObservedLog.warning(`synod: ${describeFolder(place.data)} is a copy, and therefore ${pausedStore}`)
         return yield* accept(view, prefix)
       }
       if (looks++ >= maxLooks || beatsIn(view).some((beat) => !beats.has(beat))) break

@@ -1,15 +1,16 @@
 /** Opens a database for `synod actors recover`. Import this file dynamically, since it loads the driver. */
 import * as PgClients from "@effect/sql-pg/PgClient"
-import type { SqlClient } from "@effect/sql/SqlClient"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type { SqlClient } from "effect/sql/SqlClient"
 import { ActorArchiveError } from "../../../../cluster/internal/backup/error.js"
 import { markLogsCopied } from "../../../../cluster/internal/backup/postgresCopy.js"
 import { marginMillis, perSecond, reachedAt, slowClock } from "../../../../cluster/internal/backup/tokens.js"
 import { built } from "../../../../cluster/internal/foundation.js"
 import { defaultSchema, type Plan } from "../../../../cluster/internal/settings/plan.js"
 import * as Network from "../../../../network/Network.js"
+import * as OldLayer from "../../../../old/Layer.js"
 import { layerClient } from "../../../../postgres/connect.js"
 import { identifier } from "../../../../postgres/sql.js"
 import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
@@ -66,7 +67,7 @@ export const recoverDatabase = (
     const hasLogs = yield* hasRows(sql, "SELECT 1 FROM pg_tables WHERE schemaname = $1 AND tablename = 'piece'", schema)
     if (!(yield* Effect.mapError(exists(sql, schema), startFailure))) {
       if (hasLogs) {
-        return yield* Effect.as(Effect.zipRight(checkStopped(sql, schema), recoverMachines(sql, schema)), false)
+        return yield* Effect.as(Effect.andThen(checkStopped(sql, schema), recoverMachines(sql, schema)), false)
       }
       const detail = "it has no store; check the database and the schema"
       return yield* new ActorArchiveError({ reason: "Unused", detail })
@@ -83,4 +84,4 @@ export const recoverDatabase = (
       yield* recoverMachines(sql, schema)
     }
     return true
-  }).pipe(Effect.scoped, Effect.provide(Layer.mapError(layerClient({ url }, 0), failure)))
+  }).pipe(Effect.scoped, Effect.provide(OldLayer.mapError(layerClient({ url }, 0), failure)))

@@ -6,13 +6,15 @@
  * check precedes each call of `coordinate` until it has passed. Without that call a node takes no partition.
  */
 import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import { refusal } from "../../../../cluster/internal/foundation.js"
 import { refusalOfNewStore } from "../../../../cluster/internal/settings/ban.js"
 import { describeDatabase, type Plan } from "../../../../cluster/internal/settings/plan.js"
 import type { InvalidSettings } from "../../../../cluster/internal/settings/settings.js"
 import { describeFolder } from "../../../../cluster/internal/storeFolder.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
+import * as Durations from "../../../../time/Durations.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
 
 /** How long a start waits for the check. A node whose disk is full gets no answer, and must start to give a backup. */
@@ -36,8 +38,8 @@ export const guardUnused = (
       const inTime = Durations.patiently(Effect.timeout(findUnused, startMillis))
       if (yield* Effect.orElseSucceed(inTime, () => false)) return yield* refusal(ban)
     }
-    const warn = yield* Effect.cached(Effect.logWarning(`synod: ${ban}`))
-    const refuse = Effect.zipRight(warn, new ActorStoreError({ detail: ban }))
+    const warn = yield* Effect.cached(ObservedLog.warning(`synod: ${ban}`))
+    const refuse = Effect.andThen(warn, new ActorStoreError({ detail: ban }))
     return checkedFirst(store, Effect.flatMap(findUnused, (isNew) => isNew ? refuse : Effect.void))
   })
 
@@ -50,7 +52,7 @@ export const checkedFirst = (
   const once = Effect.map(Effect.suspend(() => hasPassed ? Effect.void : check), () => {
     hasPassed = true
   })
-  const pass = Effect.unsafeMakeSemaphore(1).withPermits(1)(once)
+  const pass = Semaphore.makeUnsafe(1).withPermits(1)(once)
   const coordinate: ActorStoreService["coordinate"] = (writes, claims) => {
     const call = () => store.coordinate(writes, claims)
     return Effect.suspend(() => hasPassed ? call() : Effect.flatMap(pass, call))

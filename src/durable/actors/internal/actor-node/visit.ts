@@ -17,7 +17,7 @@ const patienceSeconds = 30
 
 export const visitStore = (options: Settings): Effect.Effect<ActorStoreService, StoreError, Scope.Scope> =>
   Effect.gen(function*() {
-    const id = `check-${(yield* Random.nextIntBetween(0, 36 ** 5)).toString(36)}`
+    const id = `check-${(yield* Random.nextIntBetween(0, 36 ** 5, { halfOpen: true })).toString(36)}`
     const { problems, texts } = read(writtenIn(yield* variables, names.filter((name) => options[name] === undefined)))
     if (problems.length > 0) return yield* new InvalidSettings({ problems })
     const meant = planOf(options, asVariables(texts), { freshName: id })

@@ -70,7 +70,7 @@ export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
     const as = ({ token }: Client) => operatorOf(node, token.name)
     const workflows = ({ token }: Client) => workflowsAt(node, token.name)
     const guarded = <A>({ token }: Client, repair: Repair, call: Effect.Effect<A, Failure>) =>
-      Effect.zipRight(read(guardRepair(node, token.name, repair)), call)
+      Effect.andThen(read(guardRepair(node, token.name, repair)), call)
     const handlers: Admin["handlers"] = {
       overview: (_, client) =>
         Effect.map(
@@ -90,7 +90,7 @@ export const adminOf = (node: Node): Effect.Effect<Admin, never, Scope> =>
         guarded(client, { ...input, action: "set-state" }, change(as(client).setState(input))),
       purge: (input, client) => guarded(client, { ...input, action: "purge" }, change(as(client).purge(input))),
       interrupt: (input, client) => change(as(client).interrupt(input)),
-      pause: (input, client) => Effect.zipRight(read(requireActor(node, input)), change(as(client).pause(input))),
+      pause: (input, client) => Effect.andThen(read(requireActor(node, input)), change(as(client).pause(input))),
       resume: (input, client) => change(as(client).resume(input)),
       resumeStore: (_, client) => change(as(client).resumeStore()),
       discard: (input, client) => guarded(client, { ...input, action: "discard" }, change(as(client).discard(input))),
@@ -147,6 +147,6 @@ const backup = (node: Node, options: Input<"backup">, client: Client) => {
   return download(
     routes.backup.success,
     (emit) =>
-      atStore(node, client, what, Stream.runForEach(archive, (piece) => Effect.zipRight(client.check, emit(piece))))
+      atStore(node, client, what, Stream.runForEach(archive, (piece) => Effect.andThen(client.check, emit(piece))))
   )
 }

@@ -1,12 +1,14 @@
 /** The metrics of durable actors. They matter most in an outage, so a silent store does not hold them up. */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import type { Scope } from "effect/Scope"
 import type { Histogram } from "../../../../cluster/contract/actors/data.js"
 import { executionTroubles, type OldestWaits } from "../../../../cluster/contract/actors/executions.js"
 import { type Causes, causesOf, countOf } from "../../../../cluster/contract/actors/troubles.js"
 import type * as Prometheus from "../../../../cluster/http/prometheus.js"
 import type { Admin } from "../../../../cluster/internal/Services.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { findWorkflows } from "../attachments.js"
 import { healthOf } from "../health.js"
 import type { Node } from "../node.js"
@@ -76,7 +78,7 @@ export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, S
       return Effect.ensuring(refresh, Effect.sync(() => dueAt = now() + measureMillis))
     })
     return Effect.gen(function*() {
-      yield* Effect.timeoutOption(Effect.fromFiber(yield* Effect.forkIn(measure, scope)), waitMillis)
+      yield* Effect.timeoutOption(Fiber.join(yield* Microtask.forkIn(measure, scope)), waitMillis)
       return familiesOf(node, tables, causes, troubles, waits)
     })
   })

@@ -3,6 +3,7 @@
  * round after round. Until the first round ends, the counted partitions stand for the others.
  */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { ownedTables, sharedTables, type Table } from "../../../../protocols/durable-actors/Rows.js"
 import type { ActorStoreError, ActorStoreService, Usage } from "../stores/types.js"
 
@@ -33,7 +34,7 @@ const counting = (store: Store, table: Table, partitions: number): Effect.Effect
       left.rows -= rows.length
       left.bytes -= bytes
       left.pages--
-      yield* Effect.yieldNow()
+      yield* Microtask.yieldNow
       if (hasMore && rows.length > 0) continue
       counted[partition] = at.bytes
       at = { partition: (partition + 1) % partitions, after: "", bytes: 0 }

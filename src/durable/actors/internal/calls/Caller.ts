@@ -4,7 +4,7 @@ import { constVoid } from "effect/Function"
 import { onInterruption } from "../../../../actor/internal/actorFiber.js"
 import { type AnyFiber, type Asker, askerOf, awaitAnswer, withStatus } from "../../../../actor/internal/fiber.js"
 import { safe } from "../../../../core/internal/safeText.js"
-import * as Fibers from "../../../../edition/Fibers.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { isImporter, obstacleOf } from "../../../../protocols/durable-actors/Imports.js"
 import { nextSequence } from "../../../../protocols/durable-actors/Lanes.js"
 import type { Answer, Call } from "../../../../protocols/durable-actors/Types.js"
@@ -110,7 +110,7 @@ export class Caller {
   /** Like `call`, but no model check can hold it back. */
   send(outgoing: OutgoingCall): Result {
     return withStatus((fiber: AnyFiber, status?: Parameters<typeof askerOf>[1]) => {
-      checkRequest(Fibers.contextOf(fiber), outgoing.body)
+      checkRequest(fiber.context, outgoing.body)
       const asker = askerOf(fiber, status)
       return awaitAnswer(fiber, asker, (resume) => this.begin(outgoing, asker, resume)) as Result // `begin` resumes it with one
     })
@@ -319,7 +319,7 @@ export class Caller {
   }
 
   /** Waits until no call waits. Only one fiber may do so. */
-  readonly idle: Effect.Effect<void> = Effect.async((resume) => {
+  readonly idle: Effect.Effect<void> = Microtask.callback((resume) => {
     if (this.waiting.size === 0) resume(Effect.void)
     else this.onIdle = () => resume(Effect.void)
   })

@@ -1,7 +1,7 @@
 /** The node and the workflows reach the SQL inbox only through this, so an application without it loads no SQL client. */
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
-import * as Requests from "../../../../edition/Requests.js"
+import * as Requests from "../../../../fibers/Requests.js"
 import type { Environment, Listed } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
 import type { Value } from "../rows/records.js"
@@ -66,7 +66,7 @@ export interface Inbox {
 }
 
 /** Present while a change runs in the transaction of its receipt. */
-export class InReceipt extends Context.Tag("synod/SqlInbox/InReceipt")<InReceipt, true>() {}
+export class InReceipt extends Context.Service<InReceipt, true>()("synod/SqlInbox/InReceipt") {}
 Requests.addService(InReceipt)
 
 export const inboxOf = ({ types }: Pick<Environment, "types">): Inbox | undefined => {

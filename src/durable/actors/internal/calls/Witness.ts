@@ -2,7 +2,7 @@
 import * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
-import * as Requests from "../../../../edition/Requests.js"
+import * as Requests from "../../../../fibers/Requests.js"
 import type * as records from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 
@@ -20,7 +20,7 @@ export interface Read {
 /** It is called when a read begins, and its result gets the answer. Equal answers have equal texts. */
 export type OnRead = (read: Read) => (answer: string) => void
 
-export class Witness extends Context.Tag("synod/DurableActors/Witness")<Witness, OnRead>() {}
+export class Witness extends Context.Service<Witness, OnRead>()("synod/DurableActors/Witness") {}
 Requests.addService(Witness)
 
 /** The answer of a request that could not be repeated, because its handler writes. */

@@ -1,16 +1,16 @@
 /** Asks and tells: they encode a message, call its owner, and decode the outcome. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { isGeneratedKey } from "../../../../actor/declare/internal/generatedKeys.js"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Spans from "../../../../edition/Spans.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Spans from "../../../../fibers/Spans.js"
 import { OutcomeUnknown, ResultUnreadable } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import * as Durations from "../../../../time/Durations.js"
 import { answerExpired, deadLetterOf, Refused, StepFailed, textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import { assertListed } from "../partition/Environment.js"
@@ -48,7 +48,7 @@ export interface CallOptions {
   /** The user for whom `ask` or `execute` calls. The handler reads it as `self.caller`. Each user has keys of their own. */
   readonly caller?: string | undefined
   /** Defaults to the `timeout` of the layer. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
 }
 
 /** Throws unless the node has the type. */
@@ -80,20 +80,20 @@ export const awaitFormats = (
   values: ReadonlyArray<readonly [ActorType, Pick<records.Value, "format">]>
 ): Effect.Effect<unknown, OutcomeUnknown> => {
   if (values.every(([type, value]) => formats.has(type, value))) return Effect.void
-  const fetch: Effect.Effect<unknown, OutcomeUnknown> = Effect.catchAll(
+  const fetch: Effect.Effect<unknown, OutcomeUnknown> = Effect.catch(
     Effect.forEach(values, ([type, value]) => formats.fetch(type, value)),
     (error) => {
       if (caller.problem !== undefined) return Effect.fail(new OutcomeUnknown({ reason: "Stopped" }))
       reads.report(Cause.fail(error))
-      return Effect.zipRight(Durations.sleep(200), fetch)
+      return Effect.andThen(Durations.sleep(200), fetch)
     }
   )
-  const late = Effect.zipRight(
+  const late = Effect.andThen(
     Durations.sleep(deadline - tasks.now()),
     Effect.fail(new OutcomeUnknown({ reason: "Deadline" }))
   )
   // `answerOf` reports damaged Schemas
-  const known = Effect.catchAllDefect(fetch, () => Effect.void)
+  const known = Effect.catchDefect(fetch, () => Effect.void)
   return Effect.raceFirst(Effect.interruptible(known), Effect.interruptible(late))
 }
 
@@ -116,7 +116,7 @@ export const answerOf = ({ node, type }: Target, kind: Kind, value: records.Valu
     ? Effect.succeed(type.read(kind, value, undefined))
     : readValue(node, type, kind, value).pipe(
       Effect.orDie,
-      Effect.catchAllDefect((error) => Effect.die(new ResultUnreadable({ detail: textOf(error) })))
+      Effect.catchDefect((error) => Effect.die(new ResultUnreadable({ detail: textOf(error) })))
     )
 
 /** `execute` is an ask that needs no answer. `view` is one that only reads, and returns `Viewed`. */
@@ -220,8 +220,8 @@ export const call = (
     if (id.length > maxNameLength) return tooLarge("the id", id.length, maxNameLength, "characters")
     const oversize = oversizeOf(options)
     if (oversize !== undefined) return oversize
-    const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
-    const context = Fibers.contextOf(fiber)
+    const timeout = options?.timeout === undefined ? settings.timeout : clampedMillis(options.timeout)
+    const context = fiber.context
     const current = Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
     if (current?.isCutOff === true) return Effect.fail(cutOff())
     const origin = current?.isEnded === false ? current : undefined
@@ -258,7 +258,7 @@ export const call = (
         minLifetime: isOwn ? undefined : origin?.minKeyLifetime,
         isGenerated: (given !== undefined && isGeneratedKey(given)) || undefined
       }
-    const span = settings.tracing ? Spans.realSpan(Fibers.spanOf(fiber)) : undefined
+    const span = settings.tracing ? Spans.realSpan(fiber.cache.span) : undefined
     const trace = span && Spans.toTrace(span)
     const bodyWith = (key: records.Key | undefined) =>
       records.body.encode({
@@ -281,7 +281,7 @@ export const call = (
     if (origin === undefined || derived === undefined) {
       const body = bodyWith(key)
       const sent = exchange(target, mode, { partition, callee: target.key, body, timeout, blocked })
-      return Effect.flatMap(rows === undefined ? sent : Effect.zipRight(rows, sent), result)
+      return Effect.flatMap(rows === undefined ? sent : Effect.andThen(rows, sent), result)
     }
     const keyed = { target, request, mode, key: key!, timeout, blocked, bodyWith, rows }
     return Effect.flatMap(exchangeFrom(origin, derived, fiber, keyed), result)
@@ -315,7 +315,7 @@ const exchangeFrom = (origin: Origin, derived: DerivedKey, fiber: AnyFiber, keye
   // the answer about a task or an item says only what the call has done, so no later call can outdate it
   const needsAnswer = mode === "ask" && target.subject === undefined
   const gate = origin.gate(derived, deadline, blocked)
-  return (rows === undefined ? gate : Effect.zipRight(rows, gate)).pipe(
+  return (rows === undefined ? gate : Effect.andThen(rows, gate)).pipe(
     Effect.flatMap(() => isCompared ? origin.send(derived, { fiber, needsAnswer, timeout }, send) : send()),
     Effect.onExit((exit) =>
       Effect.sync(() => {

@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import { briefOf, OperationRefused, Refused } from "../errors.js"
 import { releaseOf } from "../hosts/Membership.js"
 import type { Environment } from "../partition/Environment.js"
@@ -26,7 +26,7 @@ const mayHaveInbox = (env: Environment, partition: number, timeout: number) => {
   if (types !== undefined) return Effect.succeed(types.includes(relayType))
   // a new store knows no type until its first host has been admitted
   if (inboxOf(env) !== undefined) return Effect.succeed(true)
-  const late = Effect.zipRight(Durations.sleep(timeout), Effect.fail("the store has not answered"))
+  const late = Effect.andThen(Durations.sleep(timeout), Effect.fail("the store has not answered"))
   return Effect.map(Effect.raceFirst(formats.ranks(relayType), late), (ranks) => ranks.size > 0)
 }
 

@@ -3,7 +3,8 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import { encodedBy } from "../../../../edition/Schemas.js"
+import { encodedBy } from "../../../../network/codec/tree/Schemas.js"
+import * as OldStream from "../../../../old/Stream.js"
 import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
 import { type Refused, textOf } from "../errors.js"
 import { type Notes, notesIn } from "../hosts/notes.js"
@@ -94,7 +95,7 @@ const messageOf = (
   const type = types.get(name)?.type
   if (type === undefined) return Effect.succeed({ message: undefined, version: undefined })
   const message = readValue(node, type, "message", value) as Effect.Effect<Tagged, ActorStoreError> // it is one
-  return Effect.map(Effect.catchAllDefect(message, () => Effect.succeed(undefined)), (message) => ({
+  return Effect.map(Effect.catchDefect(message, () => Effect.succeed(undefined)), (message) => ({
     message,
     version: formats.has(type, value) ? formats.versionOf(type, value) : undefined
   }))
@@ -102,9 +103,9 @@ const messageOf = (
 
 /** It fails at its end if it has met a row that it cannot read. */
 export const ids = (node: Node, type: string): Stream.Stream<string, ActorStoreError> =>
-  Stream.flatMap(Stream.fromEffect(noteOutsideRead(`lists the ids of ${type}`)), () => {
+  OldStream.flatMap(Stream.fromEffect(noteOutsideRead(`lists the ids of ${type}`)), () => {
     let detail: string | undefined
-    const found = Stream.mapConcat(rowsOf(node.env.store, "actors", part(type)), ([, key, value]) => {
+    const found = OldStream.mapConcat(rowsOf(node.env.store, "actors", part(type)), ([, key, value]) => {
       try {
         const { collections, id, reminders, state } = records.actorRow.decode(value)
         return state !== undefined || collections !== undefined || reminders.some(([name]) => name.startsWith(":"))

@@ -6,8 +6,7 @@
  * that was begun outside of a transaction by the only fiber that has joined rows, or a long time after the last row.
  */
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { isOpen } from "../../../../edition/OpenTransactions.js"
+import { isOpen } from "../../../../postgres/OpenTransactions.js"
 import type { Environment } from "../partition/Environment.js"
 import { addressOf } from "../rows/rowKeys.js"
 import { cached } from "../schemas/manifests.js"
@@ -69,7 +68,7 @@ export const joinedRowsOf = (env: Environment, actorKey: string, fiber: AnyFiber
   if (joined === undefined && (delivered.has(actorKey) || lastDrop() === undefined)) return undefined
 
   const begunAt = env.tasks.now()
-  const hasEnded = !isOpen(Fibers.contextOf(fiber)) && (joined === undefined || !isOfOthers(env, joined, fiber))
+  const hasEnded = !isOpen(fiber.context) && (joined === undefined || !isOfOthers(env, joined, fiber))
   return () => {
     if (!hasEnded || actors.get(actorKey) !== joined) return
     actors.delete(actorKey)

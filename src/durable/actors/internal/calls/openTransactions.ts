@@ -6,11 +6,11 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { isOpen } from "../../../../edition/OpenTransactions.js"
+import { isOpen } from "../../../../postgres/OpenTransactions.js"
 import { heldBy } from "../../../../services/internal/heldLocks.js"
 import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
@@ -29,7 +29,7 @@ const isExempt = (context: Context.Context<never>): boolean =>
 const joinedByExempt: ReadonlySet<string> = new Set(["addTask", "start"])
 
 const heldLock = (): string | undefined => {
-  const fiber = Fibers.current()
+  const fiber = Fiber.getCurrent()
   return fiber && heldBy(fiber).find(({ isTerm }) => isTerm !== true)?.name
 }
 
@@ -41,7 +41,7 @@ export const mayOnlyRead = (context: Context.Context<never>): boolean =>
   (isOpen(context) || isInReadOnlyStep(context) || heldLock() !== undefined) && !isExempt(context)
 
 const refusal = (what: string, remedy: string): Error => {
-  const context = Fibers.contextOf(Fibers.current()!) // a fiber calls
+  const context = Fiber.getCurrent()!.context // a fiber calls
   if (isOpen(context)) {
     return new Error(`${what} is refused inside a SQL transaction, because a rollback would not undo it. ${remedy}`)
   }
@@ -114,7 +114,7 @@ export const joinTell = (
   if (key !== undefined) return Effect.die(refusedWrite(`${title}, which has a key,`))
   const row = { type, rows: Effect.succeed([{ id, message }]), title, explicit: "send", needsKey: true }
   const note = withFiber((fiber) => Effect.sync(() => noteJoinedRow(env, actorKey(type.name, id), fiber)))
-  return Effect.zipRight(joinOr(env, row, Effect.void), note)
+  return Effect.andThen(joinOr(env, row, Effect.void), note)
 }
 
 const readingActions: ReadonlyArray<records.BodyOf<"Operate">["action"]> = ["report", "describe", "deliver"]

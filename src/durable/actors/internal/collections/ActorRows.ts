@@ -5,7 +5,8 @@
  * A former owner may read what its successor has written. Nothing follows from that, because the store refuses its step.
  */
 import * as Effect from "effect/Effect"
-import { eagerly } from "../../../../edition/Waits.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { eagerly } from "../../../../fibers/Waits.js"
 import type { Epoch, Row } from "../partition/Epoch.js"
 import { behind, beyondAll, contains, type Interval, orderOf } from "../rows/sortKeys.js"
 import type { Reader } from "../runtime/Reads.js"
@@ -108,7 +109,7 @@ export class ActorRows {
   /** Waits for a read of the store. The end of the epoch ends the wait, also of a handler that cannot be interrupted. */
   private wait<A>(begin: (reader: Reader, onValue: (value: A) => void) => void, isShort = false): Effect.Effect<A> {
     const { epoch } = this.actor
-    const waitFor: typeof eagerly = isShort ? eagerly : Effect.async
+    const waitFor: typeof eagerly = isShort ? eagerly : Microtask.callback
     return forOwnRows(waitFor<A>((resume) => {
       if (!epoch.isOpen) return resume(Effect.interrupt)
       const onEnd = this.stalls.begin()

@@ -177,7 +177,7 @@ export class CollectionDraft {
 
   /** Returns the rows of an interval, as `decode` gives them. */
   range<A>(interval: Interval, decode: (key: string, row: Uint8Array) => A): Effect.Effect<ReadonlyArray<A>> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { before: head, edits, prefix } = this
       const found: Array<A> = []
       // no stored key is as long, so the rest of a bound decides nothing

@@ -1,5 +1,5 @@
 /** Collections: sorted maps that belong to the state of an actor, and whose rows are read and written one by one. */
-import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import type { Actor } from "../activation/types.js"
 import type { Feature, Host, Partition, Self } from "../Feature.js"
 import type { KeptStates } from "../kept-states/KeptStates.js"
@@ -23,7 +23,7 @@ export class Collections implements Feature {
   private readonly actors = new Map<Subject, ActorCollections>()
 
   constructor(private readonly host: Host, private readonly keptStates: KeptStates) {
-    const turns = Effect.unsafeMakeSemaphore(2)
+    const turns = Semaphore.makeUnsafe(2)
     this.cache = new RowCache(Math.min(host.env.settings.maxAwakeBytes / 2, 2 ** 30), host.onResize)
     this.collectors = new PerEpoch((epoch) => new Collector(epoch, turns))
   }

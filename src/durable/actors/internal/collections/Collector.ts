@@ -3,6 +3,8 @@
  * marker, and the commit that deletes its last row removes it. So the next owner continues the work.
  */
 import * as Effect from "effect/Effect"
+import type * as Semaphore from "effect/Semaphore"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import { type Epoch, removal, type Row } from "../partition/Epoch.js"
 import { type CollectionHead, garbageRow, reminderNameRow } from "../rows/records.js"
@@ -37,11 +39,11 @@ export class Collector {
   /** The generations with a durable marker: the actor, the collection, and the last key that was deleted. */
   private readonly generations = new Map<string, { readonly actor: string; readonly name: string; after: string }>()
   private readonly counts = new Map<string, number>()
-  private readonly progress = Effect.unsafeMakeLatch(false)
+  private readonly progress = new Microtask.Latch(false)
   private isRunning = false
 
   /** The partitions of a node take `turns`. */
-  constructor(private readonly epoch: Epoch, private readonly turns: Effect.Semaphore) {
+  constructor(private readonly epoch: Epoch, private readonly turns: Semaphore.Semaphore) {
     for (const [key, value] of epoch.inheritance.notes) {
       if (key.startsWith(prefix)) {
         this.add("", { generation: key.slice(prefix.length), name: garbageRow.decode(value) })()
@@ -78,7 +80,7 @@ export class Collector {
     }
   }
 
-  private readonly page: Effect.Effect<void, ActorStoreError> = Effect.gen(this, function*() {
+  private readonly page: Effect.Effect<void, ActorStoreError> = Effect.gen({ self: this }, function*() {
     const { epoch, epoch: { env: { settings, store }, partition }, generations } = this
     const first = [...generations].slice(0, generationsPerCommit)
     const limit = Math.ceil(rowsPerCommit / first.length)

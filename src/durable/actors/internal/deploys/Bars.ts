@@ -81,7 +81,7 @@ export class Bars {
   ): Effect.Effect<void, Failure> {
     const ranked = opponents.flatMap((ofType) => [...ofType.entries()]).sort(([a], [b]) => a - b)
     const keys = [...new Set(ranked.map(([, one]) => barOf(one)))].slice(0, maxBars)
-    return keys.length === 0 ? Effect.void : Effect.gen(this, function*() {
+    return keys.length === 0 ? Effect.void : Effect.gen({ self: this }, function*() {
       const { releases, store } = env
       const notes = notesIn(yield* this.viewUnlessBarred(env))
       const writes = writesOf(keys, notes)
@@ -102,7 +102,7 @@ export class Bars {
 
   /** Deletes the bars of this release, which has been admitted again. */
   lift(env: Environment): Effect.Effect<void, Failure> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const writes = [...this.own.keys()].filter((key) => this.earlier.has(key)).map((key) => rowOf(key))
       if (writes.length > 0) {
         yield* this.viewUnlessBarred(env)

@@ -3,9 +3,10 @@
  * come, so the next owner continues there. States, rows and reminders are rewritten in steps of their actors.
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { concurrently } from "../../../../edition/Waits.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { concurrently } from "../../../../fibers/Waits.js"
 import { isUndeclared } from "../../../../network/codec/translation/edits.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Task } from "../activation/TaskItem.js"
 import { isRemoved, undeclaredIn } from "../collections/undeclared.js"
 import { textOf } from "../errors.js"
@@ -55,7 +56,7 @@ export class Conversion {
   }
 
   /** Repeats its passes until one has met no obstacle. */
-  readonly run: Work = Effect.gen(this, function*() {
+  readonly run: Work = Effect.gen({ self: this }, function*() {
     const { epoch: { env: { tasks } }, turns } = this.site
     let shown = this.progress.obstacle
     for (let delay = 1_000;; delay = Math.min(2 * delay, maxRetryMillis)) {
@@ -90,7 +91,7 @@ export class Conversion {
   /** Converts the next rows, and returns the position behind them. */
   private page(): Work<Position> {
     const { epoch: { env: { reads: { patient } }, partition } } = this.site
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { after, table: number } = this.position
       const table = tables[number]!
       const behind = (end: string | undefined) => ({ table: end === undefined ? number + 1 : number, after: end ?? "" })
@@ -114,7 +115,7 @@ export class Conversion {
   /** Converts the next actors with their collections. Returns the key behind which further ones lie. */
   private states(after: string): Work<string | undefined> {
     const { pass, site: { epoch: { env: { carriers } } }, type } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { end, rows } = yield* pass.actors(after)
       const stale = rows.filter((row) =>
         (row.state !== undefined && !carriers.isCurrent(type, row.state)) || this.removedFrom(row).length > 0
@@ -128,7 +129,7 @@ export class Conversion {
   }
 
   private reminders(rows: Page["rows"]): Work {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const keys = new Map<string, ReadonlyArray<string>>()
       for (const [key, value] of rows) {
         const [one] = messageIn("reminder", value)
@@ -172,7 +173,7 @@ export class Conversion {
     const { epoch: { env: { reads: { patient }, settings }, partition } } = this.site
     let [writes, hasMore] = [new Array<Row>(), false]
     const load = (actor: records.ActorRow) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const keys = Array.from(
           new Set([...actor.reminders.map(([, key]) => key), ...further]),
           (key) => ({ table: "reminders", partition, key } as const)
@@ -222,7 +223,7 @@ export class Conversion {
       (message) =>
         message === undefined ?
           Effect.void :
-          Effect.async((resume) =>
+          Microtask.callback((resume) =>
             locks.hold({ table: "dead_letters", name: key, keys: () => [key] }, ([stored], release) => {
               const end = (): void => {
                 release()
@@ -259,7 +260,7 @@ export class Conversion {
     const { site: { epoch, jobs, started }, type } = this
     const { driver } = epoch.env
     const again = { table: tables.indexOf("reminders"), after: "" }
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       this.position = again
       for (const job of jobs.all(epoch)) {
         const message = yield* this.message({ ...job.row, message: job.row.job })

@@ -2,7 +2,7 @@
  * Starts and stops the conversions of a host. A row `#migrate/type/format` of `members` requests one, and has its number. A
  * host with another format of the type deletes that row, because it writes values that need a new conversion.
  */
-import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
 import type { Collections } from "../collections/Collections.js"
 import type { Feature, Host, Partition } from "../Feature.js"
@@ -30,7 +30,7 @@ interface Run {
 
 export class Conversions implements Feature {
   private readonly runs = new WeakMap<Epoch, Map<ActorType, Run>>()
-  private readonly turns = Effect.unsafeMakeSemaphore(1)
+  private readonly turns = Semaphore.makeUnsafe(1)
 
   constructor(
     private readonly host: Host,

@@ -26,7 +26,7 @@ export class NameChecks {
       const differences = one && [`The host ${node} can store a value in ${one.path}.`, ...one.advice]
       return Effect.succeed(differences && new IncompatibleActor({ type: name, differences }))
     }
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (running.some(([other]) => other && found.get(nameOf(other))?.length)) yield* senders.watch(atHost)
       yield* this.refuseStored(found, part)
     })
@@ -38,7 +38,7 @@ export class NameChecks {
    */
   admitReuse(others: ReadonlyArray<Chain>, formats: ReadonlyArray<records.Manifest>, part: string) {
     const { env, type: { chain, name } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const found = new Map<string, ReadonlyArray<Dropped>>()
       for (const remover of formats.filter((one) => removalsOf(one).length > 0)) {
         for (const written of formats) {
@@ -97,7 +97,7 @@ export class NameChecks {
     formats: ReadonlyArray<records.Manifest>
   ): Effect.Effect<void, Failure> {
     const { env, type } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const history = yield* env.formats.historyOf(type)
       for (const written of formats) {
         for (const [part] of written.parts) {

@@ -14,11 +14,11 @@
  * What a later release sends is no reason to refuse it. Such messages wait, and arrive when its deploy ends.
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
 import { isUnsafe } from "../../../../network/codec/translation/differences.js"
 import { adviceOn, isUndeclared, spentAdvice } from "../../../../network/codec/translation/edits.js"
 import type { Finding } from "../../../../network/codec/translation/relation.js"
 import { nodeOf } from "../../../../protocols/durable-actors/Types.js"
+import * as Durations from "../../../../time/Durations.js"
 import { IncompatibleActor } from "../errors.js"
 import { type Host, hostsIn, notesIn } from "../hosts/Membership.js"
 import type { Environment } from "../partition/Environment.js"
@@ -114,7 +114,7 @@ export class Senders {
 
   conflictWith(other: Variant): Effect.Effect<Conflict, ActorStoreError> {
     const { conflicts, env: { formats }, type } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (this.isOwn(other)) return { reasons: [], isMutual: false }
       const [format, key] = [other.formats[0]!, JSON.stringify([other.formats, other.jobs])]
       if (conflicts.has(key)) return conflicts.get(key)!
@@ -169,21 +169,20 @@ export class Senders {
   }
 
   /** Returns the other hosts that have this type, each with its release. */
-  private readonly hosts: Effect.Effect<ReadonlyArray<readonly [Host, Variant]>, ActorStoreError> = Effect.gen(
-    this,
-    function*() {
-      const { env: { releases, store }, type } = this
-      const found: Array<readonly [Host, Variant]> = []
-      const view = yield* store.coordinate([], [])
-      const notes = notesIn(view)
-      for (const host of hostsIn(view, notes)) {
-        const variant = (yield* releases.read([host]))[0]?.get(type.name)
-        // a barred host has a few heartbeats when it wakes, which do not show that its release may run
-        if (variant !== undefined && !(this.isOwn(variant) && notes.has(barOf(variant)))) found.push([host, variant])
-      }
-      return found
+  private readonly hosts: Effect.Effect<ReadonlyArray<readonly [Host, Variant]>, ActorStoreError> = Effect.gen({
+    self: this
+  }, function*() {
+    const { env: { releases, store }, type } = this
+    const found: Array<readonly [Host, Variant]> = []
+    const view = yield* store.coordinate([], [])
+    const notes = notesIn(view)
+    for (const host of hostsIn(view, notes)) {
+      const variant = (yield* releases.read([host]))[0]?.get(type.name)
+      // a barred host has a few heartbeats when it wakes, which do not show that its release may run
+      if (variant !== undefined && !(this.isOwn(variant) && notes.has(barOf(variant)))) found.push([host, variant])
     }
-  )
+    return found
+  })
 
   /**
    * Fails if a running host has a release for which `refusalOf` gives an error, unless a host already runs this release.
@@ -196,7 +195,7 @@ export class Senders {
     periods = 1
   ): Effect.Effect<void, Failure> {
     const { settings, store } = this.env
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (store.isExclusive === true) return
       const beats = new Map((yield* this.hosts).map(([{ beat, id }]) => [id, beat]))
       let refusal: IncompatibleActor | undefined
@@ -224,7 +223,7 @@ export class Senders {
   /** Fails if a host runs beside which this release must not. `suspects` are the releases that hosts may have now or in a moment. */
   assertAbsent(suspects: ReadonlyArray<Variant>, periods = 1): Effect.Effect<void, Failure> {
     const { env: { store }, type } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const conflicts = yield* Effect.forEach(suspects, (other) => this.conflictWith(other))
       if (store.isExclusive === true || conflicts.every(({ reasons }) => reasons.length === 0)) return
       yield* Effect.logInfo(`durable actors: the node looks for running hosts whose messages for ${type.name} differ`)

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { CodecError } from "../../../../network/codec/bytes.js"
 import { isUnsafe } from "../../../../network/codec/translation/differences.js"
+import * as OldStream from "../../../../old/Stream.js"
 import { textOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import type * as records from "../rows/records.js"
@@ -85,7 +86,7 @@ export class StateChecks {
             ? refuse(this.type, [problem, ...adviceFor(type, written, part, problem)])
             : Effect.void)
     )
-    return Effect.zipRight(
+    return Effect.andThen(
       Effect.logInfo(`durable actors: the node checks the stored ${pluralOf(part)} of ${name} against its Schemas`),
       values
     )
@@ -101,7 +102,7 @@ export class StateChecks {
   /** A version that was taken back may have stored states, which another migration to that version would skip. */
   admitVersion(starts: ReadonlyArray<records.Served>): Effect.Effect<void, Failure> {
     const { env: { formats, reads }, type, type: { manifest: { version }, name } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const manifests = yield* Effect.forEach(starts, (one) => formats.manifestOf(one.formats[0]!))
       if (type.chain.length === 1 || (manifests.at(-1)?.version ?? version) >= version) return
       const own = [migrationOf(type), migrationOf(type, String)] // Synod 0.4.0 has stored the hash of the exact source
@@ -128,8 +129,8 @@ export class StateChecks {
   admitMost(part: string, isMigration: boolean): Effect.Effect<void, Failure> {
     const { env: { reads, tasks }, type } = this
     const sampleOf = (tag: string) => contentsOf(reads.patient, type.name, tag, sampleSize)
-    return Effect.gen(this, function*() {
-      const all = yield* Stream.runCollect(Stream.mapEffect(sampleOf(tagIn(part)), (one) => this.attempt(one)))
+    return Effect.gen({ self: this }, function*() {
+      const all = yield* OldStream.runCollect(Stream.mapEffect(sampleOf(tagIn(part)), (one) => this.attempt(one)))
       const unreadable = [...all].filter(({ problem }) => problem !== undefined)
       const misplaced = unreadable.find(({ written }) => hasOtherKeys(type, written, part))
       const first = misplaced ?? unreadable[0]

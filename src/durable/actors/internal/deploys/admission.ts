@@ -79,7 +79,7 @@ export class Admission {
    */
   confirm(running: ReadonlyArray<Release>): Effect.Effect<void, Failure> {
     const { env: { formats }, senders, type } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const isKnown = (start: Start) =>
         this.starts.some((one) =>
           one.number === start.number && one.formats.join() === start.formats.join() && hasSameJobs(one, start)
@@ -99,7 +99,7 @@ export class Admission {
   /** Returns the releases whose hosts must not continue beside this one, the likeliest first. The list is final after `confirm`. */
   opponents(listed: ReadonlyArray<Release>): Effect.Effect<ReadonlyArray<Variant>, ActorStoreError> {
     const { env: { formats, store }, senders, type } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       // the first host of this release has dealt with them, and this one has not waited to see whether they are silent
       if (store.isExclusive === true || senders.hasMetOwn) return []
       const starts = (yield* formats.startsWithJobs(type.name)).filter(({ number }) => number > 0)
@@ -142,7 +142,7 @@ export class Admission {
       this.messageChecks.push(Effect.suspend(check))
       return check()
     }
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const starts = yield* formats.startsWithJobs(type.name)
       const last = starts.at(-1)
       const isAlone = running.every((release) => isSame(type, release.get(type.name)))

@@ -1,6 +1,7 @@
 /** Finds the lines of `renamed` that a release has dropped too early. A field would get its default, and hide its value. */
 import * as Stream from "effect/Stream"
 import { namesIn } from "../../../../network/codec/translation/edits.js"
+import * as OldStream from "../../../../old/Stream.js"
 import * as records from "../rows/records.js"
 import { part as escaped } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
@@ -98,7 +99,7 @@ export const valuesOf = (
       ({ id, kind, message }) => [message, `The ${kind} ${message.tag} for ${nameOf(type, id)}`]
     )
   }
-  return Stream.mapConcat(
+  return OldStream.mapConcat(
     kind === "event" ? rowsOf(store, "events", escaped(type)) : rowsOf(store, "keys"),
     ([, , row]) =>
       readable((): ReadonlyArray<readonly [records.Value, string]> => {

@@ -1,12 +1,13 @@
 /** The calls with which an operator follows and finishes a deploy. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
-import * as Durations from "../../../../edition/time/Durations.js"
 import { isMerge } from "../../../../network/codec/translation/differences.js"
 import { isUndeclared } from "../../../../network/codec/translation/edits.js"
+import * as OldStream from "../../../../old/Stream.js"
 import { nodeOf, sessionOf } from "../../../../protocols/durable-actors/Types.js"
 import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import * as Durations from "../../../../time/Durations.js"
 import { removeDeadLetter } from "../calls/inspection.js"
 import { Refused } from "../errors.js"
 import { counter, hostsIn, notesIn } from "../hosts/Membership.js"
@@ -90,14 +91,14 @@ export const waitingMessages = ({ env }: Node): Stream.Stream<WaitingMessage, Ac
             const { chain = [], formats: names = [] } = release.get(name) ?? {}
             // only the code knows whether a migration throws
             return type.hasChain(names)
-              ? Either.isRight(Either.try(() => type.read("message", message, format)))
+              ? Result.isSuccess(Result.try(() => type.read("message", message, format)))
               : canRead(chain, "message", written, message)
           })
           if (isKnown) return []
           const json = jsonIn(written, "message", message)
           return [{ key: `${kind}/${partition}/${key}`, kind, type: name, id, tag: message.tag, json }]
         })
-    ).pipe(Stream.mapConcat((found) => found))
+    ).pipe(OldStream.mapConcat((found) => found))
   }))
 
 export const isWhole = (type: ActorType, format: Format | undefined): boolean =>
@@ -170,7 +171,7 @@ const discardStored = ({ caller, env }: Node, name: string): Effect.Effect<boole
     const attempt: Effect.Effect<records.Outcome, Refused | OutcomeUnknown> = Effect.catchIf(
       caller.call({ partition, body, timeout: settings.timeout }),
       ({ reason }) => reason === "Overloaded" && tasks.now() < deadline,
-      () => Effect.zipRight(Durations.sleep(100), attempt)
+      () => Effect.andThen(Durations.sleep(100), attempt)
     )
     return (yield* attempt)._tag === "Done"
   })
@@ -219,8 +220,8 @@ export const migrate = (node: Node, type: ActorType): Stream.Stream<MigrationSta
     let last: MigrationStatus | undefined
     const { partitions } = node.env.store
     const next = Effect.suspend(() => last === undefined ? Effect.void : Durations.sleep(500)).pipe(
-      Effect.zipRight(migrationStatus(node, type, true)),
-      Effect.catchAll(({ message }) =>
+      Effect.andThen(migrationStatus(node, type, true)),
+      Effect.catch(({ message }) =>
         Effect.succeed({
           converted: 0,
           partitions,
@@ -236,5 +237,8 @@ export const migrate = (node: Node, type: ActorType): Stream.Stream<MigrationSta
         return isNews ? [status] : []
       })
     )
-    return Stream.takeUntil(Stream.mapConcat(Stream.repeatEffect(next), (all) => all), ({ isFinished }) => isFinished)
+    return Stream.takeUntil(
+      OldStream.mapConcat(Stream.fromEffectRepeat(next), (all) => all),
+      ({ isFinished }) => isFinished
+    )
   })

@@ -90,7 +90,7 @@ export const register = (given: Environment, bars: Bars, isHost: boolean): Effec
     const recorded = admissions.filter((_, i) => admitted[i]!.length > 0)
     const withdraw = Effect.forEach(recorded, (one) => Effect.suspend(() => store.coordinate(one.withdrawal, [])))
     yield* Effect.tapError(
-      Effect.zipRight(
+      Effect.andThen(
         together(recorded.map((one) => one.confirm(running))),
         recorded.length === 0 ? Effect.void : barOpponents(env, bars, recorded)
       ),

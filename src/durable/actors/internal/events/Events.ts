@@ -1,5 +1,5 @@
 /** Events: a numbered log for each actor, to which its steps publish, and which subscribers on any node follow. */
-import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import type { Actor } from "../activation/types.js"
 import type { Collections } from "../collections/Collections.js"
 import type { Feature, Host, Partition, RequestHandlers, Self } from "../Feature.js"
@@ -33,7 +33,7 @@ export class Events implements Feature {
   }
 
   constructor(private readonly host: Host, private readonly reminders: Reminders, collections: Collections) {
-    const turns = Effect.unsafeMakeSemaphore(1)
+    const turns = Semaphore.makeUnsafe(1)
     const edit = (draft: Draft) => draft.part(this).sweep()
     this.sweeps = new PerEpoch((epoch) => new Sweep({ collections, epoch, host, turns }, edit))
     reminders.onFire(purge, (draft, row, dueAt) => draft.part(this).continuePurge(row, dueAt))

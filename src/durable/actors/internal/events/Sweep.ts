@@ -7,8 +7,8 @@
  */
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { concurrently } from "../../../../edition/Waits.js"
+import { concurrently } from "../../../../fibers/Waits.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { pageRows, Pass, type Site, type Work } from "../passes/Pass.js"
 import { actorRow, sweepRow } from "../rows/records.js"
@@ -58,7 +58,7 @@ export class Sweep {
   private run(): Work {
     const types = [...this.epoch.env.types.values()].map(({ type }) => type)
     types.sort((a, b) => actorKey(a.name, "") < actorKey(b.name, "") ? -1 : 1)
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (const type of types) {
         while (this.position < endOf(part(type.name))) {
           const isDone = yield* this.site.turns.withPermits(1)(this.page(type))
@@ -76,7 +76,7 @@ export class Sweep {
     const pass = new Pass(site, type, warn)
     const { after, before } = pass.range
     const range = { after: this.position > after ? this.position : after, before }
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const [page] = yield* reads.patient.scan([{ table: "actors", partition, limit: pageRows, ...range }])
       const { hasMore, rows } = page!
       const ids = rows.filter(([key]) => key.startsWith(actorKey(type.name, "")))

@@ -2,10 +2,11 @@
 import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
-import * as Durations from "../../../../edition/time/Durations.js"
+import type * as Stream from "effect/Stream"
 import { bare } from "../../../../network/codec/description/typeNames.js"
+import * as OldStream from "../../../../old/Stream.js"
 import { type OutcomeUnknown, ResultUnreadable } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import * as Durations from "../../../../time/Durations.js"
 import { answerOf, exchange, type Numbered, type Target, tooLarge } from "../calls/calls.js"
 import { EventsLost, Refused, textOf } from "../errors.js"
 import * as records from "../rows/records.js"
@@ -26,7 +27,7 @@ const poll = (target: Target, request: records.BodyOf<"Poll" | "Watch">): Effect
   const body = records.body.encode(request)
   const isWatch = request._tag === "Watch"
   const timeout = pollMillis + (isWatch ? 3 * settings.lostAfter : settings.timeout)
-  return Effect.catchAll(exchange(target, "ask", { partition, body, timeout }), (error: Refused | OutcomeUnknown) => {
+  return Effect.catch(exchange(target, "ask", { partition, body, timeout }), (error: Refused | OutcomeUnknown) => {
     if (caller.problem !== undefined) return Effect.fail(caller.problem)
     if (error.reason === "Unsupported") return Effect.fail(error)
     return isWatch && (error.reason === "Deadline" || error.reason === "Unreachable")
@@ -61,7 +62,7 @@ export const eventOf = (
   number: number,
   skipsUnknown: boolean
 ): Effect.Effect<unknown, Refused> =>
-  Effect.catchAllDefect(Effect.suspend(() => answerOf(target, "event", value)), (error) => {
+  Effect.catchDefect(Effect.suspend(() => answerOf(target, "event", value)), (error) => {
     const isUnknown = isUnknownEvent(target, value)
     if (isUnknown && skipsUnknown) return Effect.succeed(skipped)
     const cause = error instanceof ResultUnreadable ? error.detail : textOf(error)
@@ -93,10 +94,10 @@ export const events = (
   start: number | undefined,
   skipsUnknown: boolean
 ): Stream.Stream<Numbered<unknown>, EventsLost | Refused> =>
-  Stream.unfoldChunkEffect(start, (after) =>
+  OldStream.unfoldChunkEffect(start, (after) =>
     Effect.map(
       nextEvents(target, after, skipsUnknown),
-      ([numbered, last]) => Option.some([Chunk.unsafeFromArray(numbered), last] as const)
+      ([numbered, last]) => Option.some([Chunk.fromArrayUnsafe(numbered), last] as const)
     ))
 
 /** Waits while the actor has this revision and no event after this number, for `pollMillis` at most. The actor may sleep. */

@@ -2,8 +2,8 @@
  * Binds a node to one history of its store. A restore or a loss of commits begins another history, in which the numbers of
  * epochs and sends occur again. So the node stops when it sees another history, and drops the messages of one.
  */
-import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import type { Codec } from "../../../../network/Codec.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import { isHost, obstacleOf, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
@@ -57,7 +57,7 @@ export class Lineage {
     }
     this.hasEnded = true
     const detail = `the node has stopped: ${problem}`
-    this.tasks.run(Effect.logError(`durable actors: ${detail}`), () => this.stop(detail))
+    this.tasks.run(ObservedLog.error(`durable actors: ${detail}`), () => this.stop(detail))
     return false
   }
 

@@ -26,7 +26,7 @@ export class Load {
 
   attempt(store: ActorStoreService): Effect.Effect<ReadonlyArray<Row>, ActorStoreError> {
     const { partition, parts } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (let open = parts.filter(hasMore); open.length > 0; open = open.filter(hasMore)) {
         const pages = yield* store.scan(open.map(({ rows, table }) => (
           { table, partition, after: rows.at(-1)?.key ?? "", before: undefined, limit: 1_000 }

@@ -4,6 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import type { Timeline } from "../../../../postgres/timeline.js"
 import type { Claim, View, Write } from "../../../../protocols/durable-actors/Rows.js"
@@ -30,11 +31,11 @@ export class Timelines {
   private server: Timeline | undefined = undefined
   private hasFailed = false
   private isLooking = false
-  private readonly admission = Effect.unsafeMakeLatch()
+  private readonly admission = new Microtask.Latch()
   /** Waits until the node may connect to others under its name. Undefined if it may at once. */
   readonly admitted: Effect.Effect<void> | undefined
   /** The calls that have met the fence wait here, until the next heartbeat at most. A failure would cost them a longer pause. */
-  private readonly passage = Effect.unsafeMakeLatch()
+  private readonly passage = new Microtask.Latch()
 
   constructor(
     private readonly bare: ActorStoreService,
@@ -113,7 +114,7 @@ export class Timelines {
 
   beat(): void {
     this.rules.beat()
-    this.passage.unsafeOpen()
+    this.passage.openUnsafe()
   }
 
   private look(): void {
@@ -149,7 +150,7 @@ export class Timelines {
     })
     const guarded = Effect.suspend(() =>
       rules.isFenced && rules.obstacle === undefined
-        ? Effect.zipRight(Effect.zipRight(passage.close, passage.await), bound)
+        ? Effect.andThen(Effect.andThen(passage.close, passage.await), bound)
         : bound
     )
     // before the first heartbeat, nothing else would notice a new server
@@ -163,9 +164,9 @@ export class Timelines {
   ): Effect.Effect<View<Uint8Array>, ActorStoreError> {
     // a host that had taken partitions on a copy would miss those epochs at the original, and seal it
     const guarded = this.guard(() => this.observed(writes, this.rules.isFenced ? [] : claims))
-    const afterLook = () => Effect.zipRight(this.observed([], []), guarded)
+    const afterLook = () => Effect.andThen(this.observed([], []), guarded)
     return Effect.suspend(() =>
-      this.hasFailed || this.rules.obstacle !== undefined ? afterLook() : Effect.catchAll(guarded, (error) => {
+      this.hasFailed || this.rules.obstacle !== undefined ? afterLook() : Effect.catch(guarded, (error) => {
         this.hasFailed = true
         return error.detail === serverChanged ? afterLook() : Effect.fail(error)
       })
@@ -189,7 +190,7 @@ export class Timelines {
     const server = this.server = sight?.own
     if (!this.tasks.isStopped) bare.bindTo?.(server)
     const notes = rules.observe(sight, call)
-    if (!rules.keepsApart) this.admission.unsafeOpen()
+    if (!rules.keepsApart) this.admission.openUnsafe()
     if (rules.problem !== problem) this.tasks.run(rules.logChange("durable actors", problem))
     if (server !== undefined && hasWritten) rules.onWrite(server)
     if (server === undefined || notes.length === 0) return Effect.void

@@ -6,9 +6,10 @@
  * repeats the pass over the states for an opaque index.
  */
 import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import { interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { concurrently } from "../../../../edition/Waits.js"
+import { concurrently } from "../../../../fibers/Waits.js"
+import * as Durations from "../../../../time/Durations.js"
 import { documentOf, keepsJson } from "../partition/json.js"
 import { Pass, type Site, type Work } from "../passes/Pass.js"
 import { type ActorRow, type BuildRow, buildRow } from "../rows/records.js"
@@ -153,16 +154,16 @@ export class Build {
 
   private run(): Effect.Effect<void> {
     const { epoch, epoch: { env: { reads } } } = this.site
-    const work = Effect.gen(this, function*() {
+    const work = Effect.gen({ self: this }, function*() {
       yield* this.checkSample()
       // the step of a row also renews the entries of its actor, which would hide a difference
       yield* this.states()
       yield* Effect.all([
         this.retry(this.states(), () => this.row.obstacle, maxRetryMillis),
-        Effect.zipRight(this.rows(), this.retry(this.rows(), () => this.rowsObstacle, maxRowsRetryMillis))
+        Effect.andThen(this.rows(), this.retry(this.rows(), () => this.rowsObstacle, maxRowsRetryMillis))
       ], { concurrency: 2 })
     })
-    return Effect.catchAllCause(work, (cause) => {
+    return Effect.catchCause(work, (cause) => {
       if (!epoch.isOpen) return Effect.void
       reads.report(cause)
       return Effect.flatMap(Durations.sleep(1_000), () => this.run())
@@ -237,7 +238,7 @@ export class Build {
   /** Goes to the last actor. The stored position stays before the first obstacle. */
   private states(): Work {
     const { pass, site: { turns } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       this.obstacle = this.jsonObstacle = undefined
       for (let { after } = this.row; after !== undefined;) {
         yield* pass.earlierSteps
@@ -259,9 +260,9 @@ export class Build {
   /** Like `states`, for the JSON of collections. */
   private rows(): Work {
     const { site, site: { epoch }, type } = this
-    const turns = cached(rowTurns, site.turns, () => Effect.unsafeMakeSemaphore(2))
+    const turns = cached(rowTurns, site.turns, () => Semaphore.makeUnsafe(2))
     const pass = new Pass(site, type, (text) => this.rowsObstacle ??= text.slice(0, 500))
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       this.rowsObstacle = undefined
       for (let after = this.row.rowsAfter; after !== undefined;) {
         yield* pass.earlierSteps
@@ -307,7 +308,7 @@ export class Build {
 
   private page(rows: ReadonlyArray<ActorRow>): Work {
     const { pass, site: { epoch: { env } }, type } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const stale: Array<readonly [id: string, Pass]> = []
       for (const row of rows) {
         if (!env.scheduler.hasTime()) yield* env.tasks.nextTurn

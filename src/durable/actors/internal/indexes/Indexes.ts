@@ -1,5 +1,5 @@
 /** Indexes, and the JSON for SQL. Each step keeps those of its own actor current, and a `Build` brings in all other actors. */
-import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import type { Collections } from "../collections/Collections.js"
 import type { Feature, Host, Partition } from "../Feature.js"
 import { keepsJson } from "../partition/json.js"
@@ -34,13 +34,13 @@ const writeEntries = (draft: Draft): void => {
 
 export class Indexes implements Feature {
   /** For each type, two partitions of a node build at a time. */
-  private readonly turns = new Map<string, Effect.Semaphore>()
+  private readonly turns = new Map<string, Semaphore.Semaphore>()
 
   constructor(private readonly host: Host, private readonly collections: Collections) {}
 
   open({ epoch }: Partition): void {
     for (const [name, { type }] of epoch.env.types) {
-      const turns = cached(this.turns, name, () => Effect.unsafeMakeSemaphore(2))
+      const turns = cached(this.turns, name, () => Semaphore.makeUnsafe(2))
       new Build({ host: this.host, collections: this.collections, epoch, turns }, type).start()
     }
   }

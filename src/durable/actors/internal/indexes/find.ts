@@ -8,6 +8,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import type { Range } from "../../../../actor/declare/internal/collections.js"
+import * as OldStream from "../../../../old/Stream.js"
 import { isHost, isUnused } from "../../../../protocols/durable-actors/Imports.js"
 import { nodeOf } from "../../../../protocols/durable-actors/Types.js"
 import { QueryRefused, textOf } from "../errors.js"
@@ -221,14 +222,14 @@ class Query {
         )
       })
     })
-    return Effect.catchAllDefect(
+    return Effect.catchDefect(
       read,
       (error) => this.refuse("Unreadable", `has ${name}, which cannot be read: ${textOf(error)}`)
     )
   }
 
   /** Returns the next results, or none at the end. */
-  readonly next: Work<Option.Option<ReadonlyArray<Found<unknown>>>> = Effect.gen(this, function*() {
+  readonly next: Work<Option.Option<ReadonlyArray<Found<unknown>>>> = Effect.gen({ self: this }, function*() {
     const { env: { scheduler, store, tasks }, sources, type } = this
     if (this.left === 0 || sources.every(({ keys, rest }) => keys.length === 0 && rest === undefined)) {
       return Option.none()
@@ -262,10 +263,10 @@ export const find = <K>(
   const index = type.indexes.find((one) => one.name === name)
   if (index === undefined) throw new TypeError(`${type.name} has no index ${JSON.stringify(name)}`)
   const query = new Query(env, type, index, intervalOf(range), partitions)
-  const page = Effect.map(query.next, Option.map((found) => [Chunk.unsafeFromArray(found), undefined] as const))
-  const begin = Effect.zipRight(
+  const page = Effect.map(query.next, Option.map((found) => [Chunk.fromArrayUnsafe(found), undefined] as const))
+  const begin = Effect.andThen(
     noteOutsideRead(`reads the index ${name} of ${type.name}`),
     query.begin(cursor ?? undefined)
   )
-  return Stream.unwrap(Effect.as(begin, Stream.unfoldChunkEffect(undefined, () => page)))
+  return Stream.unwrap(Effect.as(begin, OldStream.unfoldChunkEffect(undefined, () => page)))
 }

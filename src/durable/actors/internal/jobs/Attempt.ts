@@ -1,10 +1,10 @@
 /** One running attempt of a job: its fiber, its timeout, and the context from which its calls get their keys. */
 import * as Cause from "effect/Cause"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import { type Gate, surrounded } from "../../../../edition/Surroundings.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import { type Gate, surrounded } from "../../../../fibers/Surroundings.js"
 import { briefOf, type Refused, textOf } from "../errors.js"
 import type { Host } from "../Feature.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
@@ -102,7 +102,7 @@ export class Attempt implements RunningJob {
     // the partition may move while the call waits
     return Effect.suspend(() =>
       this.remote?.gate(call, use) ??
-        Effect.catchAll(gateAtOwner(this.job, call, use), (error) => this.remote?.gate(call, use) ?? Effect.fail(error))
+        Effect.catch(gateAtOwner(this.job, call, use), (error) => this.remote?.gate(call, use) ?? Effect.fail(error))
     )
   }
 
@@ -115,7 +115,7 @@ export class Attempt implements RunningJob {
     // a job in a pool may run for any time, and reports itself what it waits for
     const wait = job.slot === undefined ? waits.begin("job", describe, isFlowing) : undefined
     const timeout = {
-      millis: Duration.toMillis(options?.timeout ?? settings.jobTimeout),
+      millis: clampedMillis(options?.timeout ?? settings.jobTimeout),
       option: options?.timeout === undefined ? "jobTimeout" : "timeout",
       describe
     }
@@ -208,6 +208,6 @@ export const noteFailure = (job: Job, cause: Cause.Cause<unknown>): void => {
   const number = (job.failures?.count ?? 0) + 1
   const { title = labelOf(job) } = job
   counters.jobFailures++
-  if (Cause.isDie(cause)) tasks.crashed(job.actorKey, `${title} has crashed`, cause)
+  if (Cause.hasDies(cause)) tasks.crashed(job.actorKey, `${title} has crashed`, cause)
   tasks.warn(`job ${job.className}`, `attempt ${number} of ${subjectOf(job)} has failed: ${textOf(cause)}`)
 }

@@ -4,8 +4,8 @@
  */
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
-import * as Callers from "../../../../edition/Callers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Host } from "../Feature.js"
 import type * as records from "../rows/records.js"
 import type { Outlet } from "./attempts.js"
@@ -74,7 +74,7 @@ export class Elements implements Outlet, Producer {
   /** The steps of a partition commit in order, so the end of the job need not wait for the commit of the last element. */
   readonly flush: Effect.Effect<void> = Effect.suspend(() => this.until(() => this.intake.waiting.length === 0))
 
-  readonly failure: Effect.Effect<never, ElementFailed> = Callers.callback((resume) => {
+  readonly failure: Effect.Effect<never, ElementFailed> = Microtask.callback((resume) => {
     this.onFailed = (message) => resume(Effect.fail(new ElementFailed({ message })))
     if (this.intake.failure !== undefined) this.onFailed(this.intake.failure)
   })
@@ -102,7 +102,7 @@ export class Elements implements Outlet, Producer {
   private until(holds: () => boolean): Effect.Effect<void> {
     if (holds()) return Effect.void
     this.intake.release()
-    return Callers.callback((resume) => {
+    return Microtask.callback((resume) => {
       this.onProgress = () => {
         if (!holds()) return
         this.onProgress = undefined

@@ -1,7 +1,7 @@
 /** How a job ends: with its result, with the message of `onGiveUp`, or as a dead letter. That commits with the removal of its row. */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
 import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
+import * as Durations from "../../../../time/Durations.js"
 import { briefOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Delivery, Row, Send } from "../partition/Epoch.js"

@@ -4,7 +4,7 @@
  */
 import type * as Cause from "effect/Cause"
 import { Ring } from "../../../../actor/internal/Ring.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import { Item } from "../activation/Item.js"
 import { type Actor, type Admission, taken } from "../activation/types.js"
 import { textOf } from "../errors.js"

@@ -2,7 +2,7 @@
 import * as Cause from "effect/Cause"
 import { constVoid } from "effect/Function"
 import { interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import { briefOf, textOf } from "../errors.js"
 import type { Host } from "../Feature.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"

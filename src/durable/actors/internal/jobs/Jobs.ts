@@ -1,6 +1,6 @@
 /** Jobs: work that a step starts, and that runs outside of the actor's mailbox until it has succeeded or is given up. */
 import type { Tagged } from "../../../../actor/internal/types.js"
-import { tagOf } from "../../../../edition/Schemas.js"
+import { tagOf } from "../../../../network/codec/tree/Schemas.js"
 import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import type { Caller } from "../calls/Caller.js"
 import { briefOf } from "../errors.js"

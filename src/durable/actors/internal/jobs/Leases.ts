@@ -6,7 +6,7 @@
  */
 import * as Cause from "effect/Cause"
 import { interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import { Refused, textOf } from "../errors.js"
 import type { Host } from "../Feature.js"
 import type { Delivery, Epoch } from "../partition/Epoch.js"

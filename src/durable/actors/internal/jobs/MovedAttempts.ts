@@ -7,7 +7,8 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Caller } from "../calls/Caller.js"
 import { Refused } from "../errors.js"
 import { lostAfterRounds } from "../hosts/Driver.js"
@@ -46,7 +47,7 @@ class MovedAttempt implements Remote {
   start(): void {
     const { tasks } = this.env
     const renewals: Effect.Effect<void> = Effect.flatMap(
-      Effect.zipRight(this.pause, this.insist({ _tag: "Running" })),
+      Effect.andThen(this.pause, this.insist({ _tag: "Running" })),
       (isWanted) => isWanted ? renewals : Effect.void
     )
     this.fibers = [tasks.run(renewals, (exit) => exit._tag === "Success" && this.abandon())]
@@ -80,7 +81,7 @@ class MovedAttempt implements Remote {
   private answerTo(report: Report): Effect.Effect<records.Outcome | undefined> {
     const { settings, tasks } = this.env
     const until = (deadline: number): Effect.Effect<records.Outcome | undefined> =>
-      Effect.catchAll(this.ask(report, deadline), (error) => {
+      Effect.catch(this.ask(report, deadline), (error) => {
         if (error.reason === "Unsupported") return Effect.succeed(undefined)
         // the handlers of a batch may take any time. The renewals notice a silent owner
         if (report._tag === "Elements") return Effect.flatMap(this.pause, () => this.answerTo(report))
@@ -108,7 +109,7 @@ class MovedAttempt implements Remote {
   readonly gate: Remote["gate"] = ({ callee: { key, partition }, deadline }, use) => {
     const refuse = (detail: string) => Effect.fail(new Refused({ reason: "Unreachable", detail }))
     return Effect.flatMap(
-      Effect.catchAll(
+      Effect.catch(
         this.ask({ _tag: "Calls", callee: { key, partition }, ...use }, deadline),
         (error) => error instanceof Refused ? Effect.fail(error) : refuse("the new owner of the job has not answered")
       ),
@@ -212,7 +213,7 @@ export class MovedAttempts {
   }
 
   /** Waits until all have reported their ends. Only one fiber may do so. */
-  readonly idle: Effect.Effect<void> = Effect.async((resume) => {
+  readonly idle: Effect.Effect<void> = Microtask.callback((resume) => {
     if (this.all.size === 0) resume(Effect.void)
     else this.onIdle = () => resume(Effect.void)
   })

@@ -4,7 +4,7 @@
  * none.
  */
 import { Ring } from "../../../../actor/internal/Ring.js"
-import { tagOf } from "../../../../edition/Schemas.js"
+import { tagOf } from "../../../../network/codec/tree/Schemas.js"
 import type { Environment } from "../partition/Environment.js"
 import { isTaskType } from "../schemas/taskNames.js"
 

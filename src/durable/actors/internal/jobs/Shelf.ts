@@ -4,9 +4,9 @@
  *
  * A mark in the store says that such a job has not ended, because the keys of its calls and its SQL receipts must last until then.
  */
-import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { Item } from "../activation/Item.js"
 import type { Actor } from "../activation/types.js"
 import type { Host } from "../Feature.js"
@@ -30,7 +30,7 @@ const { Boolean: Flag, Int, Number: Num, optional, String: Text } = Schema
 export const Earlier = Schema.Struct({
   /** The idempotency key. */
   job: Text,
-  note: Schema.Uint8ArrayFromSelf,
+  note: Schema.Uint8Array,
   failures: Int,
   /** The last error, or the obstacle. */
   cause: Text,
@@ -121,7 +121,7 @@ export class Shelf {
   private prompt(epoch: Epoch, actorKey: string, pauseMillis: number): void {
     const isOver = () => this.offeredTo(epoch, actorKey).length === 0 && this.offers.of(epoch).delete(actorKey)
     if (isOver()) return
-    epoch.run(pauseMillis === 0 ? Effect.yieldNow() : Durations.sleep(pauseMillis), () => {
+    epoch.run(pauseMillis === 0 ? Microtask.yieldNow : Durations.sleep(pauseMillis), () => {
       if (epoch.status !== "serving" || isOver()) return
       const { id, type: name } = this.offeredTo(epoch, actorKey)[0]!.row
       const tag = `${name}.Poll`

@@ -2,15 +2,15 @@
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { raceToEnd } from "../../../../actor/internal/fiber.js"
 import { lifted } from "../../../../actor/internal/generators.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import { isFiber, keepsAsyncContext } from "../../../../edition/Fibers.js"
-import { tagOf } from "../../../../edition/Schemas.js"
-import { annotating, surrounded } from "../../../../edition/Surroundings.js"
+import { annotating, surrounded } from "../../../../fibers/Surroundings.js"
+import { tagOf } from "../../../../network/codec/tree/Schemas.js"
 import { originOfResult } from "../rows/origins.js"
 
 import { refusePromise } from "../../../../core/internal/promises.js"
@@ -18,7 +18,6 @@ import { textOf } from "../errors.js"
 import { done, type Epoch, type Send, sizeOf } from "../partition/Epoch.js"
 import type * as records from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { detached } from "../step/asyncContext.js"
 import { CurrentOrigin, type Origin } from "../step/Origin.js"
 import { outsideOfLoops, Rounds } from "../step/Rounds.js"
 import { labelsOf, traced } from "../step/tracing.js"
@@ -129,7 +128,7 @@ const mistakeIn = (type: ActorType, result: object): string | undefined => {
   }
   if (isStream(result)) return "it is a Stream inside an Effect, which does not run. Use `Stream.unwrap`"
   // on Effect 3 a fiber is an Effect too, and so is an error
-  if (Effect.isEffect(result) && !isFiber(result) && !(result instanceof Error)) {
+  if (Effect.isEffect(result) && !Fiber.isFiber(result) && !(result instanceof Error)) {
     return "it is an Effect inside an Effect, which does not run. Use `yield*` or `Effect.flatMap`"
   }
   if (Predicate.isPromiseLike(result)) return "it is a Promise, which nothing awaits. Use `Effect.tryPromise`"
@@ -143,7 +142,7 @@ export const noMessage = "the job has succeeded, but its result is no message: "
 
 /** On Effect 3 each Effect is also a Stream. */
 export const isStream = (value: unknown): value is Stream.Stream<Tagged, unknown> =>
-  !Effect.isEffect(value) && Predicate.hasProperty(value, Stream.StreamTypeId)
+  !Effect.isEffect(value) && Predicate.hasProperty(value, Stream.TypeId)
 
 const elementOf = ({ epoch }: Attempted, type: ActorType, element: Tagged): Effect.Effect<records.Value, Hopeless> => {
   if (!Predicate.hasProperty(element, "_tag")) {
@@ -173,7 +172,7 @@ const runStream = (
   const emit = (element: Tagged) => Effect.flatMap(elementOf(attempted, type, element), (value) => outlet.emit(value))
   const run = Effect.flatMap(
     Effect.exit(Stream.runForEach(stream, emit)),
-    (exit) => Effect.zipRight(outlet.flush, exit)
+    (exit) => Effect.andThen(outlet.flush, exit)
   )
   return raceToEnd(run, outlet.failure)
 }
@@ -206,18 +205,15 @@ export const attempt = (
   const work = epoch.env.settings.tracing && row.trace !== undefined
     ? traced(row.trace, row.job.tag, { key: actorKey, type: row.type, id: row.id }, run)
     : run()
-  // each fiber of the node begins in an empty async context
-  const around = keepsAsyncContext ? undefined : detached()
   // the jobs of a pool run workflows, which name their execution instead, and follow their loops themselves
   if (epoch.env.types.get(row.type)?.pool !== undefined) {
-    return surrounded(work, { services: [[CurrentOrigin, origin]], around })
+    return surrounded(work, { services: [[CurrentOrigin, origin]] })
   }
   const annotate = annotating({ ...labelsOf(row.type, row.id), job: row.job.tag })
   origin.rounds = new Rounds()
   return surrounded(work, {
     services: [[CurrentOrigin, origin], outsideOfLoops],
     annotate,
-    around,
     observer: origin.rounds
   })
 }
@@ -254,7 +250,7 @@ export const nextDelay = (
     }, error)
     const exit = yield* Effect.exit(step(schedule, error, offset + lastAt))
     if (exit._tag === "Success") return Math.max(1, exit.value)
-    if (Cause.isDie(exit.cause)) {
+    if (Cause.hasDies(exit.cause)) {
       tasks.crashed(attempted.actorKey, `\`retry\` of ${row.job.tag} has crashed`, exit.cause)
     }
     return undefined

@@ -4,10 +4,13 @@
  * If it does not allow that error so often, only the latest failures with equal texts count.
  */
 import * as Cause from "effect/Cause"
-import * as Duration from "effect/Duration"
+import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Schedule from "effect/Schedule"
-import * as Clocks from "../../../../edition/Clocks.js"
+import type * as Schedule from "effect/Schedule"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as OldSchedule from "../../../../old/Schedule.js"
+import * as Clocks from "../../../../time/Clocks.js"
 import { textOf } from "../errors.js"
 import type { JobNote } from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
@@ -15,7 +18,7 @@ import { sketchOf, standInFor } from "./sketches.js"
 
 type Policy = Schedule.Schedule<unknown, unknown>
 
-export type Driver = Schedule.ScheduleDriver<unknown, unknown>
+export type Driver = OldSchedule.ScheduleDriver<unknown, unknown>
 
 type Streak = NonNullable<JobNote["streak"]>
 
@@ -46,9 +49,12 @@ export const streakAfter = (streak: Streak | undefined, { json, text }: Failure)
 export const step = (driver: Driver, error: unknown, at: number): Effect.Effect<number, unknown> =>
   Effect.suspend(() => {
     let now = at
-    const sleep = (duration: Duration.Duration) => Effect.sync(() => void (now += Duration.toMillis(duration)))
+    const sleep = (duration: Duration.Duration) => Effect.sync(() => void (now += clampedMillis(duration)))
     const clock = Clocks.make(() => now, () => BigInt(Math.round(now)) * 1_000_000n, sleep)
-    return Effect.map(Effect.withClock(Effect.suspend(() => driver.next(error)), clock), () => now - at)
+    return Effect.map(
+      Effect.provideService(Effect.suspend(() => driver.next(error)), Clock.Clock, clock),
+      () => now - at
+    )
   })
 
 /** The failures before the latest one. */
@@ -72,7 +78,7 @@ export const resume = (policy: Policy, earlier: Earlier, error: unknown): Effect
     /** The earlier owners went on after each failure. So a replay that ends the Schedule is wrong, and returns undefined. */
     const replay = (steps: number, inputAt: (index: number) => unknown, from: number, isValid = () => true) =>
       Effect.gen(function*() {
-        const driver: Driver = yield* Schedule.driver(policy)
+        const driver: Driver = yield* OldSchedule.driver(policy)
         for (let i = 0, at = from; i < Math.min(steps, maxReplayed); i++) {
           const exit = yield* Effect.exit(step(driver, inputAt(i), at))
           if (exit._tag === "Failure" || !isValid()) return undefined
@@ -90,5 +96,5 @@ export const resume = (policy: Policy, earlier: Earlier, error: unknown): Effect
       ? yield* replay(count, () => error, firstAt)
       : yield* replay(count, earlierError, firstAt, () => !isRead)
     const guessed = ofAll ?? (yield* replay(count, () => error, firstAt)) ?? (yield* replay(alike, () => error, lastAt))
-    return guessed ?? (yield* Schedule.driver(policy))
+    return guessed ?? (yield* OldSchedule.driver(policy))
   })

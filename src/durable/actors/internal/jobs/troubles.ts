@@ -1,5 +1,5 @@
 /** Which jobs an operator should see. */
-import * as Duration from "effect/Duration"
+import { clampedMillis } from "../../../../fibers/clamping.js"
 import { stuckMillis } from "../activation/Lifecycle.js"
 import type { Trouble } from "../Feature.js"
 import type { Epoch } from "../partition/Epoch.js"
@@ -54,7 +54,7 @@ const troubleOf = (job: Job): Trouble | undefined => {
   }
   if (!isOld || !isRunning) return undefined
   // an attempt with a timeout fails if it hangs, and is reported then. Without one, nothing tells a hang from long work
-  const isSlow = job.slot !== undefined || Duration.toMillis(options?.timeout ?? settings.jobTimeout) < Infinity
+  const isSlow = job.slot !== undefined || clampedMillis(options?.timeout ?? settings.jobTimeout) < Infinity
   return { type, id, since, topic, isRunning, reason: `${labelOf(job)} has not ended`, isSlow }
 }
 

@@ -106,4 +106,4 @@ export interface JournalService {
 }
 
 /** A node without this service makes no records. */
-export class Journal extends Context.Tag("synod/DurableActors/Journal")<Journal, JournalService>() {}
+export class Journal extends Context.Service<Journal, JournalService>()("synod/DurableActors/Journal") {}

@@ -14,6 +14,7 @@ import { constVoid } from "effect/Function"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import type { Tagged } from "../../../../actor/internal/types.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { deadLetterOf, textOf } from "../errors.js"
 import type { Cursor, DueRows, Timeline } from "../partition/DueRows.js"
 import { type Delivery, done, type Epoch, removal, type Row } from "../partition/Epoch.js"
@@ -283,7 +284,7 @@ export class KeyTable {
     const first = Effect.suspend((): Effect.Effect<FirstCall, unknown> =>
       hashedRow === undefined ? Effect.succeed(firstByName(call, namedRow!)) : this.firstByHash(call, hashedRow)
     )
-    epoch.env.reads.insist(epoch, Effect.catchAllDefect(first, (error) => Effect.succeed(textOf(error))), (result) => {
+    epoch.env.reads.insist(epoch, Effect.catchDefect(first, (error) => Effect.succeed(textOf(error))), (result) => {
       if (typeof result === "string") {
         epoch.decline(
           call.delivery,
@@ -516,7 +517,7 @@ export class KeyTable {
   eraseAnswer(actorKey: string, key: string, seen: Uint8Array): Effect.Effect<void> {
     const { epoch } = this
     const writesFor = (value: Uint8Array | undefined) => readable(() => value && purgeOf(actorKey, key, value))[0]
-    return writesFor(seen) === undefined ? Effect.void : Effect.async((resume) => {
+    return writesFor(seen) === undefined ? Effect.void : Microtask.callback((resume) => {
       const onClose = () => resume(Effect.interrupt)
       if (!epoch.isOpen) return onClose()
       epoch.onClose.add(onClose)

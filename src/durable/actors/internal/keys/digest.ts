@@ -6,13 +6,12 @@
  * entries or members of sets, no positions in unions, and no fields that are `undefined`. A message is compared with one
  * of another release by translating it into the Schema of that release.
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import { classOf, encode } from "../../../../actor/internal/remote/messageCodec.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { Digest } from "../../../../core/Canonical.js"
-import { untyped } from "../../../../edition/Schemas.js"
 import * as Codec from "../../../../network/Codec.js"
 import { bytesOf, Reader } from "../../../../network/codec/bytes.js"
 import { sideOf } from "../../../../network/codec/description/composition.js"
@@ -24,6 +23,7 @@ import * as dynamic from "../../../../network/codec/schema/dynamicCodec.js"
 import { isUnsafe } from "../../../../network/codec/translation/differences.js"
 import { findingsOf } from "../../../../network/codec/translation/relation.js"
 import { relateSides, runOf } from "../../../../network/codec/translation/sides.js"
+import { untyped } from "../../../../network/codec/tree/Schemas.js"
 import type { Value } from "../rows/records.js"
 import type { ActorType, Format } from "../schemas/ActorType.js"
 import * as manifests from "../schemas/manifests.js"
@@ -56,7 +56,7 @@ export const isSameMessage = (
   if (format === undefined || !areEqual(whole.subarray(0, tagBytes), digest.subarray(0, tagBytes))) return false
   const other = otherIn(type, own, format)
   if (other === undefined) return true
-  const translated = Either.getOrUndefined(Either.try(() => other.translate(bytes)))
+  const translated = Result.getOrUndefined(Result.try(() => other.translate(bytes)))
   if (translated === undefined) return false
   // a field that has a default now may have been absent
   if (![none, own.defaults].some((omitted) => areEqual(digestIn(own, other.root, translated, omitted), digest))) {
@@ -65,7 +65,7 @@ export const isSameMessage = (
   if (!format.isEarlier || own.hasChangingDefault) return true
   // the fields that the first one lacked must be absent, or have their defaults
   const read = () => type.read("message", { format: "", tag, bytes: translated }, format) as Tagged // it is a message
-  const back = Either.getOrUndefined(Either.try(read))
+  const back = Result.getOrUndefined(Result.try(read))
   return back === undefined || areEqual(digestOf(type, back), whole)
 }
 
@@ -78,7 +78,7 @@ export const contentOf = (type: ActorType, { bytes, tag }: Value, first: Format 
   const own = classIn(type, tag)
   const present = digestIn(own, own.root, bytes, own.defaults, true)
   const other = first && otherIn(type, own, first)
-  const earlier = other && Either.getOrUndefined(Either.try(() => {
+  const earlier = other && Result.getOrUndefined(Result.try(() => {
     const translated = other.translate(bytes)
     const back = type.read("message", { format: "", tag, bytes: translated }, first)
     const isWhole = areEqual(digestIn(own, own.root, encode(own.codec, back), own.defaults, true), present)
@@ -124,9 +124,9 @@ const ownOf = (type: ActorType, tag: string): Own => {
   const description = descriptionIn(type, tag)
   if (Class === undefined || description === undefined) throw new TypeError(`${type.name} has no message ${tag}`)
   // `ActorType` has checked that the class is a Schema or has one
-  const schema = (Schema.isSchema(Class) ? Class : Reflect.get(Class, "schema")) as Schema.Schema.Any
+  const schema = (Schema.isSchema(Class) ? Class : Reflect.get(Class, "schema")) as Schema.Top
   const codec = Codec.fromSchema(untyped(schema))
-  const root = Either.getOrThrow(readSide(description)).node
+  const root = Result.getOrThrow(readSide(description)).node
   const own: Own = {
     tag,
     tagLanes: new Digest().string(tag).lanes(),
@@ -152,7 +152,7 @@ const defaultsOf = (own: Own, root: Described): ReadonlySet<string> => {
   for (const { default: hex, name, of } of fieldsOf(root)) {
     if (typeof hex !== "string") continue
     const digest = new Digest().string(name)
-    Either.try(() => new Content(Buffer.from(hex, "hex"), own, none).add(digest, of))
+    Result.try(() => new Content(Buffer.from(hex, "hex"), own, none).add(digest, of))
     defaults.add(digest.toString())
   }
   return defaults
@@ -178,7 +178,7 @@ const otherOf = (type: ActorType, own: Own, format: Format): Other | undefined =
   const description = descriptionIn(format, own.tag)
   const isMigrated = theirs.version < ours.messageVersion || ours.version < theirs.messageVersion
   if (description === undefined || isMigrated) return undefined
-  return Either.getOrUndefined(Either.try((): Other | undefined => {
+  return Result.getOrUndefined(Result.try((): Other | undefined => {
     const [written, side] = [
       manifests.sideOf(theirs, manifests.partOf("message", own.tag))!,
       type.side("message", own.tag, format)

@@ -3,9 +3,11 @@
  * It is in memory only, and does not exist until an operator asks for it.
  */
 import * as Effect from "effect/Effect"
+import type * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import type { CauseGroup } from "../../../../cluster/contract/actors/data.js"
 import { maxReleases } from "../../../../cluster/contract/actors/groups.js"
+import * as OldStream from "../../../../old/Stream.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import { textOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
@@ -76,7 +78,7 @@ export class Tally {
   private isDecoding = false
   private summary: ReadonlyArray<CauseGroup> | undefined = undefined
 
-  constructor(private readonly epoch: Epoch, private readonly source: Source, turns: Effect.Semaphore) {
+  constructor(private readonly epoch: Epoch, private readonly source: Source, turns: Semaphore.Semaphore) {
     epoch.writeWatchers.push(this.onWrites)
     // the scan must see the steps that were submitted before the watch
     epoch.whenDurable(epoch.ticket, () => this.run(turns.withPermits(1)(this.scan())))
@@ -113,7 +115,7 @@ export class Tally {
 
   private run(work: Effect.Effect<void, unknown>): void {
     const { tasks } = this.epoch.env
-    tasks.run(Effect.catchAllCause(work, (cause) =>
+    tasks.run(Effect.catchCause(work, (cause) =>
       Effect.sync(() => {
         this.failure = { text: textOf(cause), at: tasks.now() }
         this.stop()
@@ -122,11 +124,11 @@ export class Tally {
 
   private scan(): Effect.Effect<void, unknown> {
     const { epoch, source } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (!epoch.isOpen) return
       const all = source.scan(epoch.env, epoch.partition, this.limitOf("declared") + 1)
       const wanted = Stream.takeWhile(all, () => epoch.isOpen && !this.isCut.troubled)
-      yield* Stream.runForEachChunk(wanted, (rows) =>
+      yield* OldStream.runForEachChunk(wanted, (rows) =>
         Effect.sync(() => {
           for (const [key, member] of rows) if (this.written?.has(key) === false) this.set(key, member)
         }))
@@ -150,7 +152,7 @@ export class Tally {
   /** A row stays pending until its latest value is counted. */
   private decode(): Effect.Effect<void, unknown> {
     const { epoch: { env }, pending, source } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* env.tasks.nextTurn
       while (pending.size > 0) {
         for (const [key, value] of pending) {

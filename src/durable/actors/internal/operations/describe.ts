@@ -236,7 +236,7 @@ export const describe = (node: Node, { id, type: name }: Address) =>
     const type = yield* storedType(env, name)
     const partition = partitionOf(actorKey(name, id), store.partitions)
     const { problem, report: activity } = yield* owners.read<Activity>(node, { action: "describe", type: name, id })
-    const stored = yield* Effect.catchAll(
+    const stored = yield* Effect.catch(
       inTime(storedOf(env, type, id, partition), Math.max(settings.timeout, 10_000)),
       ({ message }) => Effect.succeed(withoutStore(driver.state.routes[partition]!.owner, activity, message))
     )

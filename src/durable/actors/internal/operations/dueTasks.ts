@@ -39,7 +39,7 @@ export const dueTasksOf = (env: Environment, now: number) => {
 
 /** Adds the first tasks that await their next attempt to the jobs in the description of a shard. */
 export const withRetries = (env: Environment, description: Description): Effect.Effect<Description> =>
-  description.isStored !== true ? Effect.succeed(description) : Effect.catchAll(
+  description.isStored !== true ? Effect.succeed(description) : Effect.catch(
     inTime(addRetries(env, description), Math.max(env.settings.timeout, 10_000)),
     ({ message }) => {
       const problems = [...description.problems, `its tasks that await a retry are missing: ${message}`]

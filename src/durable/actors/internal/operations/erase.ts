@@ -1,9 +1,9 @@
 /** A purge at the owner of its actor. The actor stays paused until the last commit, so no message meets a part of it. */
 import * as Effect from "effect/Effect"
-import * as Callers from "../../../../edition/Callers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { concurrently } from "../../../../edition/Waits.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { concurrently } from "../../../../fibers/Waits.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
+import * as Durations from "../../../../time/Durations.js"
 import { TaskItem } from "../activation/TaskItem.js"
 import type { Events } from "../events/Events.js"
 import type { KeptStates } from "../kept-states/KeptStates.js"
@@ -30,7 +30,7 @@ const retryMillis = 5_000
 
 /** Takes one step at the actor. Returns why it could not, or else whether the activation has ended. */
 const round = ({ events, host }: Eraser, epoch: Epoch, { id, type }: Address): Effect.Effect<string | boolean> =>
-  Callers.callback((resume) => {
+  Microtask.callback((resume) => {
     const actor = host.wake(epoch, type, id)
     const onClose = () => resume(Effect.interrupt)
     if (!epoch.isOpen) return onClose()

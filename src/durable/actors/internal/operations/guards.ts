@@ -12,7 +12,7 @@ import { messageIn, readable, tableOf } from "../stores/listings.js"
 
 /** Each way to a repair begins with this. */
 export const guardRepair = (node: Node, by: string, repair: Repair): Effect.Effect<void, ReadError> =>
-  Effect.zipRight(
+  Effect.andThen(
     repair.action === "discard" ? guardDiscard(node, repair.key) : Effect.void,
     findWorkflows(node, by)?.guard(repair) ?? Effect.void
   )

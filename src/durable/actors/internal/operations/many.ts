@@ -49,7 +49,7 @@ export const verdictOf = <E>(request: Request, repair: Effect.Effect<boolean, E>
 
 /** The error of one item does not end the page. */
 export const orSkipped = (request: Request, verdict: Effect.Effect<Verdict, SteeringError>) =>
-  Effect.catchAll(verdict, ({ _tag, message }) => {
+  Effect.catch(verdict, ({ _tag, message }) => {
     const isUnsure = request.preview !== true && (_tag === "OutcomeUnknown" || _tag === "ActorStoreError")
     return Effect.succeed<Verdict>({
       ...skipped(message),

@@ -139,8 +139,8 @@ export const operatorOf = (node: Node, by: string) => {
     })
   const atActor = <A, E extends Error>(what: string, { id, type }: Address, effect: Effect.Effect<A, E>) =>
     pages.storedType(env, type).pipe(
-      Effect.zipRight(checkShard(node, { type, id })),
-      Effect.zipRight(logged(`${what} ${nameOf(type, id)}`, effect))
+      Effect.andThen(checkShard(node, { type, id })),
+      Effect.andThen(logged(`${what} ${nameOf(type, id)}`, effect))
     )
   const control =
     (action: Request["action"]) => ({ id, step = "", type }: Address & { readonly step?: string | undefined }) =>
@@ -151,12 +151,12 @@ export const operatorOf = (node: Node, by: string) => {
     report: () => Effect.sync(node.report),
     list: pages.list.bind(undefined, env),
     find: pages.find.bind(undefined, env),
-    rows: (query: Parameters<typeof pages.rows>[1]) => Effect.zipRight(checkShard(node, query), pages.rows(env, query)),
+    rows: (query: Parameters<typeof pages.rows>[1]) => Effect.andThen(checkShard(node, query), pages.rows(env, query)),
     deadLetters: pages.deadLetters.bind(undefined, env),
     due: due.bind(undefined, node),
     describe: (query: Parameters<typeof describe>[1]) =>
       Effect.flatMap(
-        Effect.zipRight(checkShard(node, query), describe(node, query)),
+        Effect.andThen(checkShard(node, query), describe(node, query)),
         (actor) => isTaskType(env, query.type) ? withRetries(node.env, actor) : Effect.succeed(actor)
       ),
     tasks: listTasks.bind(undefined, node),

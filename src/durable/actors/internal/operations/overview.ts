@@ -1,10 +1,10 @@
 /** The hosts and the partitions of a store, as one node sees them. It also answers while the store does not. */
 import * as Effect from "effect/Effect"
 import type { HostReport, Overview } from "../../../../cluster/contract/actors/data.js"
-import { tagOf } from "../../../../edition/Schemas.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import { tagOf } from "../../../../network/codec/tree/Schemas.js"
 import { isHost } from "../../../../protocols/durable-actors/Imports.js"
 import { nodeOf } from "../../../../protocols/durable-actors/Types.js"
+import * as Durations from "../../../../time/Durations.js"
 import { releaseOf } from "../hosts/Membership.js"
 import type { Node } from "../node.js"
 import { pauseKey } from "../rows/rowKeys.js"
@@ -17,7 +17,7 @@ import { fieldsOf } from "./values.js"
 export const inTime = <A, E>(read: Effect.Effect<A, E>, millis = 2_000) =>
   Effect.raceFirst(
     Effect.interruptible(read),
-    Effect.zipRight(
+    Effect.andThen(
       Effect.interruptible(Durations.sleep(millis)),
       Effect.fail({ message: `the store has not answered within ${millis} ms` })
     )
@@ -31,7 +31,7 @@ export const overview = (node: Node): Effect.Effect<Overview> =>
   Effect.gen(function*() {
     const { env, env: { driver: { state: { id: self, members, routes } }, store, types } } = node
     const pauses = store.get(allPartitions(env).map((partition) => ({ table: "counters", partition, key: pauseKey })))
-    const ofStore = Effect.match(inTime(Effect.zipRight(store.coordinate([], []), pauses)), {
+    const ofStore = Effect.match(inTime(Effect.andThen(store.coordinate([], []), pauses)), {
       onFailure: ({ message }) => ({ problem: message, isPaused: null }),
       onSuccess: (values) => ({ problem: null, isPaused: values.some((value) => value !== undefined) })
     })

@@ -4,6 +4,7 @@ import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import type { ActorPage, DeadLetterPage, RowPage } from "../../../../cluster/contract/actors/data.js"
 import { dateIn } from "../../../../network/codec/values/json.js"
+import * as OldStream from "../../../../old/Stream.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import { orderOf } from "../calls/inspection.js"
 import { textOf } from "../errors.js"
@@ -90,7 +91,7 @@ export const pageOf = (
 
 /** Returns a type of this node, or a stand-in for one whose actors only the store has. */
 export const storedType = (env: Environment, name: string) =>
-  Effect.catchAll(typeNamed(env, name), (refusal) =>
+  Effect.catch(typeNamed(env, name), (refusal) =>
     Effect.gen(function*() {
       const prefix = actorKey(name, "")
       for (const [table, start] of [["actors", prefix], ["counters", pauseKeyOf(prefix)]] as const) {
@@ -150,7 +151,7 @@ export const find = (env: Environment, query: Paging & Bounds & { readonly type:
       catch: (error) => invalid(textOf(error))
     })
     const found = [
-      ...yield* Stream.runCollect(Stream.mapEffect(results, ({ cursor, id, state }) => {
+      ...yield* OldStream.runCollect(Stream.mapEffect(results, ({ cursor, id, state }) => {
         const value = type.write("state", "", state)
         const shown = value.bytes.length > maxListedBytes ? Effect.succeed(null) : shownJson(type, "state", value)
         return Effect.map(shown, (json) => ({ cursor, item: { id, state: json } }))
@@ -165,7 +166,7 @@ export const rowOf = ({ store }: Environment, { id, type }: Address) => {
   const key = actorKey(type, id)
   const read = store.get([{ table: "actors", partition: partitionOf(key, store.partitions), key }])
   return Effect.map(
-    Effect.zipRight(store.coordinate([], []), read),
+    Effect.andThen(store.coordinate([], []), read),
     ([value]) => readable(() => value && records.actorRow.decode(value))[0]
   )
 }

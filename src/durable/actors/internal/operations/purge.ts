@@ -31,7 +31,7 @@ export const purge = (node: Node, { id, type }: Address, by: string) =>
     const hasExisted = isStored || (yield* hasMark) || mayExist(yield* describe(node, { type, id }))
     yield* change(node, { action: "purge", type, id, by })
     for (const deadline = tasks.now() + settings.timeout; tasks.now() < deadline;) {
-      const [value] = yield* Effect.zipRight(store.coordinate([], []), read)
+      const [value] = yield* Effect.andThen(store.coordinate([], []), read)
       if (value === undefined || !pauseRow.decode(value).isPurging) return hasExisted
       yield* tasks.mode.pause(pollMillis)
     }

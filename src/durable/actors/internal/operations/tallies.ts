@@ -2,9 +2,10 @@
 import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
+import * as Semaphore from "effect/Semaphore"
 import type { HostReport } from "../../../../cluster/contract/actors/data.js"
 import { firstGroups, joinGroups } from "../../../../cluster/contract/actors/groups.js"
+import * as OldStream from "../../../../old/Stream.js"
 import type { Environment, Listed } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { storedTaskOf } from "../schemas/taskNames.js"
@@ -36,7 +37,7 @@ const deadLetters: Source = {
   isMostlyHealthy: false,
   read: (env, key, value) => Effect.suspend(() => memberOf(env, key, value)),
   scan: (env, partition) =>
-    Stream.paginateChunkEffect("", (after) =>
+    OldStream.paginateChunkEffect("", (after) =>
       Effect.gen(function*() {
         const { store, tasks } = env
         yield* after === "" ? store.coordinate([], []) : tasks.nextTurn
@@ -46,7 +47,7 @@ const deadLetters: Source = {
           rows,
           ([key, value]) => Effect.map(memberOf(env, key, value), (member) => [key, member] as const)
         )
-        return [Chunk.unsafeFromArray(members), hasMore ? Option.some(rows.at(-1)![0]) : Option.none()] as const
+        return [Chunk.fromArrayUnsafe(members), hasMore ? Option.some(rows.at(-1)![0]) : Option.none()] as const
       }))
 }
 
@@ -60,7 +61,7 @@ const talliedIn = (env: Environment): ReadonlyArray<Source> => {
 
 interface Tallies {
   readonly byPartition: Map<number, Map<Source, Tally>>
-  readonly turns: Effect.Semaphore
+  readonly turns: Semaphore.Semaphore
 }
 
 const hosts = new WeakMap<Environment, Tallies>()
@@ -75,7 +76,7 @@ export const suspect = (env: Environment, partition: number, key: string): void 
 /** Begins the tallies that an epoch lacks. */
 const talliesOf = (epoch: Epoch): ReadonlyArray<Tally> => {
   const { env, partition } = epoch
-  const host = hosts.get(env) ?? { byPartition: new Map(), turns: Effect.unsafeMakeSemaphore(concurrentScans) }
+  const host = hosts.get(env) ?? { byPartition: new Map(), turns: Semaphore.makeUnsafe(concurrentScans) }
   hosts.set(env, host)
   const own: Map<Source, Tally> = host.byPartition.get(partition) ?? new Map()
   if (own.size === 0) {

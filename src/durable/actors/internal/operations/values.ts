@@ -2,7 +2,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { isRecord } from "effect/Predicate"
+import * as Predicate from "effect/Predicate"
 import { Buffer } from "node:buffer"
 import { sideOf } from "../../../../network/codec/description/composition.js"
 import { bare, say } from "../../../../network/codec/description/typeNames.js"
@@ -23,7 +23,7 @@ export const listLength = 50
 export const maxListedBytes = 65_536
 
 /** True for an operator who must not see `Redacted` values. */
-export class IsMasked extends Context.Tag("synod/ActorAdmin/IsMasked")<IsMasked, boolean>() {}
+export class IsMasked extends Context.Service<IsMasked, boolean>()("synod/ActorAdmin/IsMasked") {}
 
 export const isMasked: Effect.Effect<boolean> = Effect.map(
   Effect.serviceOption(IsMasked),
@@ -71,7 +71,7 @@ export const storedJson = (env: Environment, kind: Kind, value: Value): Effect.E
   })
 
 const writtenJson = (env: Environment, kind: Kind, value: Value): Effect.Effect<string | null, ActorStoreError> =>
-  value.format === "" || value.bytes.length > maxListedBytes ? Effect.succeed(null) : Effect.catchAllDefect(
+  value.format === "" || value.bytes.length > maxListedBytes ? Effect.succeed(null) : Effect.catchDefect(
     Effect.gen(function*() {
       const written = yield* env.formats.manifestOf(value.format)
       if (!(yield* isMasked)) return jsonIn(written, kind, value) ?? null
@@ -124,7 +124,7 @@ export const converted = (
   value: Value,
   id: string
 ): Effect.Effect<Value | string, ActorStoreError> =>
-  Effect.catchAllDefect(
+  Effect.catchDefect(
     Effect.map(
       env.formats.fetch(type, value),
       (format) => type.write(kind, value.tag, type.read(kind, value, format, id))
@@ -175,7 +175,7 @@ export const parsed = (
       const { node } = sideOf(type.codec(kind, tag))
       const { shape } = bare(node).base
       const hasTag = kind === "message" && shape.kind === "struct" && shape.fields.some(({ name }) => name === "_tag")
-      const bytes = bytesOf(node, hasTag && isRecord(given) ? { _tag: tag, ...given } : given, tag || kind)
+      const bytes = bytesOf(node, hasTag && Predicate.isObject(given) ? { _tag: tag, ...given } : given, tag || kind)
       const value = type.read(kind, { format: type.format, tag, bytes }, undefined)
       type.write(kind, tag, value)
       return value

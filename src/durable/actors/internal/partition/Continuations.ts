@@ -4,7 +4,7 @@
  */
 
 import { Ring } from "../../../../actor/internal/Ring.js"
-import type { Gate } from "../../../../edition/Surroundings.js"
+import type { Gate } from "../../../../fibers/Surroundings.js"
 import { type Runnable, sliceMillis } from "../runtime/Scheduler.js"
 import type { Environment } from "./Environment.js"
 

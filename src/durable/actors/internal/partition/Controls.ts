@@ -57,4 +57,4 @@ export interface ControlsService {
   call<E>(body: Uint8Array, send: () => Effect.Effect<records.Outcome, E>): Effect.Effect<records.Outcome, E>
 }
 
-export class Controls extends Context.Tag("synod/DurableActors/Controls")<Controls, ControlsService>() {}
+export class Controls extends Context.Service<Controls, ControlsService>()("synod/DurableActors/Controls") {}

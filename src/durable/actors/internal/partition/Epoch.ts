@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import { Ring } from "../../../../actor/internal/Ring.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { serving } from "../../../../protocols/durable-actors/Host.js"
 import { overheadBytes, type Table, type Write } from "../../../../protocols/durable-actors/Rows.js"
 import { isNext } from "../../../../protocols/durable-actors/Sessions.js"
@@ -194,7 +195,7 @@ export class Epoch {
 
   /** Submits a step, and waits until it is durable. The end of the epoch interrupts the wait. */
   commit(step: Step): Effect.Effect<void> {
-    return Effect.async((resume) => {
+    return Microtask.callback((resume) => {
       const onClose = () => resume(Effect.interrupt)
       if (!this.isOpen) return onClose()
       this.onClose.add(onClose)

@@ -1,5 +1,6 @@
 /** The actors of a partition whose last step is stored but not applied. Their mailboxes wait until it is applied or dropped. */
-import * as Effect from "effect/Effect"
+import type * as Effect from "effect/Effect"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { PreparedStep } from "../rows/transactions.js"
 
 export interface Prepared {
@@ -11,7 +12,7 @@ export interface Prepared {
 export class PreparedSteps {
   private readonly all = new Map<string, Prepared>()
   private readonly inherited = new Set<string>()
-  private onInheritedEnded: Effect.Latch | undefined = undefined
+  private onInheritedEnded: Microtask.Latch | undefined = undefined
 
   get(actorKey: string): Prepared | undefined {
     return this.all.size === 0 ? undefined : this.all.get(actorKey)
@@ -24,11 +25,11 @@ export class PreparedSteps {
 
   delete(actorKey: string): void {
     this.all.delete(actorKey)
-    if (this.inherited.delete(actorKey) && this.inherited.size === 0) this.onInheritedEnded?.unsafeOpen()
+    if (this.inherited.delete(actorKey) && this.inherited.size === 0) this.onInheritedEnded?.openUnsafe()
   }
 
   /** Returns the wait for the steps that earlier owners have prepared, if any are left. Another release may have made their rows. */
   get inheritedEnd(): Effect.Effect<void> | undefined {
-    return this.inherited.size === 0 ? undefined : (this.onInheritedEnded ??= Effect.unsafeMakeLatch()).await
+    return this.inherited.size === 0 ? undefined : (this.onInheritedEnded ??= new Microtask.Latch()).await
   }
 }

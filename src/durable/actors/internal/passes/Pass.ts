@@ -1,6 +1,8 @@
 /** What background work needs to go through the actors of one type in one partition, and to rewrite them in their own steps. */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
+import type * as Semaphore from "effect/Semaphore"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { type Task, TaskItem } from "../activation/TaskItem.js"
 import type { Collections } from "../collections/Collections.js"
 import { RowCodec } from "../collections/RowCodec.js"
@@ -22,7 +24,7 @@ export interface Site {
   readonly host: Host
   readonly collections: Collections
   /** The partitions of a node take turns. */
-  readonly turns: Effect.Semaphore
+  readonly turns: Semaphore.Semaphore
 }
 
 export const pageRows = 128
@@ -50,7 +52,7 @@ export class Pass {
     const { epoch } = this.site
     return Effect.flatMap(epoch.commit({}), () => {
       const rest = epoch.prepared.inheritedEnd
-      return rest === undefined ? Effect.void : Effect.zipRight(rest, epoch.commit({}))
+      return rest === undefined ? Effect.void : Effect.andThen(rest, epoch.commit({}))
     })
   }
 
@@ -66,7 +68,7 @@ export class Pass {
     limit = pageRows
   ): Work<{ readonly rows: ReadonlyArray<ActorRow>; readonly end: string | undefined }> {
     const { site: { epoch: { env: { carriers, formats, reads }, partition } }, type, type: { name } } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const range = { ...this.range, after: after || this.range.after }
       const [page] = yield* reads.patient.scan([{ table: "actors", partition, limit, ...range }])
       const rows = page!.rows.filter(([key]) => key.startsWith(actorKey(name, "")))
@@ -93,7 +95,7 @@ export class Pass {
   step(id: string, task: Omit<Task, "onEnd">, millis = mailboxMillis): Effect.Effect<boolean> {
     const { site: { epoch, host }, type } = this
     if (!epoch.isOpen) return Effect.interrupt
-    const step = Effect.async<string | undefined>((resume) =>
+    const step = Microtask.callback<string | undefined>((resume) =>
       host.offer(
         epoch,
         type.name,
@@ -122,7 +124,7 @@ export class Pass {
   private collection(id: string, { generation, last, name }: CollectionHead, converts: boolean): Work<number> {
     const { site: { epoch, epoch: { env: { reads, settings, tasks }, partition } }, type } = this
     const [codec, prefix] = [new RowCodec({ epoch, id, type }, name), generationPrefix(generation)]
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       let [after, count] = [prefix, 0]
       for (let hasMore = true; hasMore;) {
         const range = {

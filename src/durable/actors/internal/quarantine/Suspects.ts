@@ -6,7 +6,7 @@
  */
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
 import { Ring } from "../../../../actor/internal/Ring.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Environment } from "../partition/Environment.js"
 import { type Epoch, removal } from "../partition/Epoch.js"
 import { PerEpoch } from "../partition/PerEpoch.js"

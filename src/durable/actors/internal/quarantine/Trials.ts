@@ -8,7 +8,7 @@
  * A lost host writes nothing, so a job's mark gets the outcome of a loss before the job begins.
  */
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { type Evidence, type Mark, maxLevel, storeMark, type Suspect } from "./marks.js"

@@ -1,6 +1,6 @@
 /** The reminders of one partition. Each type has its own range of keys, so a backlog of one type delays no other. */
 
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Cursor, DueRows } from "../partition/DueRows.js"
 import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"

@@ -90,7 +90,7 @@ const offsetsOf = (name: string | undefined): Offsets => {
     DateTime.zoneFromString(name),
     () => new RangeError(`this version of Node.js does not know the time zone ${name} of a reminder`)
   )
-  return (time) => DateTime.zonedOffset(DateTime.setZone(DateTime.unsafeMake(time), zone))
+  return (time) => DateTime.zonedOffset(DateTime.setZone(DateTime.makeUnsafe(time), zone))
 }
 
 const has = (values: ReadonlyArray<number>, value: number): boolean => values.length === 0 || values.includes(value)

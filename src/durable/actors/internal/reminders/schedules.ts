@@ -1,8 +1,8 @@
 /** The times of reminders. */
 import type * as Cron from "effect/Cron"
 import * as DateTime from "effect/DateTime"
-import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
+import { clampedMillis } from "../../../../fibers/clamping.js"
 import type { Repeat } from "../rows/records.js"
 import type { When } from "../types.js"
 import { type Fields, nextMatch } from "./cron.js"
@@ -30,14 +30,14 @@ export const scheduleOf = (given: When, now: number): readonly [due: number, rep
     return [nextTime(repeat, now, now), repeat]
   }
   if ("every" in when) {
-    const millis = Duration.toMillis(when.every)
+    const millis = clampedMillis(when.every)
     if (!(millis >= 1 && millis < Infinity)) {
       throw new RangeError(`an interval is at least 1 ms and finite, got ${millis}`)
     }
-    return [now + Duration.toMillis(when.after ?? millis), { _tag: "Every", millis }]
+    return [now + clampedMillis(when.after ?? millis), { _tag: "Every", millis }]
   }
-  if ("after" in when) return [now + Duration.toMillis(when.after), undefined]
-  return [DateTime.toEpochMillis(DateTime.unsafeMake(when.at)), undefined]
+  if ("after" in when) return [now + clampedMillis(when.after), undefined]
+  return [DateTime.toEpochMillis(DateTime.makeUnsafe(when.at)), undefined]
 }
 
 /** Returns a Cron in the form in which a reminder stores it. */

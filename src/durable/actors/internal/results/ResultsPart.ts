@@ -1,5 +1,6 @@
 /** Turns the waiting results that one step withdraws into dead letters. Their jobs have had effects, so they must not vanish. */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Order } from "../order/Order.js"
 import { done, removal, type Row, sizeOf } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
@@ -22,7 +23,7 @@ export const isLoaded = (input: Input, key: string): boolean => loaded.get(input
 export const loadResults = ({ epoch }: Subject, input: Input, results: Waiting): Effect.Effect<void> | undefined =>
   results.every(([, key]) => isLoaded(input, key)) ? undefined : Effect.gen(function*() {
     // the step that has written one of the rows may not be durable yet
-    yield* Effect.async<void>((resume) => void epoch.step({ onCommitted: () => resume(Effect.void) }))
+    yield* Microtask.callback<void>((resume) => void epoch.step({ onCommitted: () => resume(Effect.void) }))
     const rows = new Map<string, Uint8Array | undefined>()
     for (const [, key] of results) {
       const read = epoch.env.reads.patient.get([{ table: "reminders", partition: epoch.partition, key }])

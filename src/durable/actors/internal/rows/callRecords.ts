@@ -5,33 +5,32 @@ import type { Call, PeerMessage } from "../../../../protocols/durable-actors/Typ
 import { actor, Key, key, type Layout, layoutsOf, lazy, Trace, twoLayouts, Value } from "./layouts.js"
 import { CoordinatorBody, Transacted, TransactionBody } from "./transactions.js"
 
-const { Array: List, Boolean: Flag, Number: Num, optional, String: Text, Struct, TaggedStruct, UndefinedOr, Union } =
-  Schema
-const Bytes = Schema.Uint8ArrayFromSelf
+const { Array: List, Boolean: Flag, Number: Num, optional, String: Text, Struct, TaggedStruct, UndefinedOr } = Schema
+const Bytes = Schema.Uint8Array
 
 /** The keys of the calls that a send causes are derived from its `origin`, also after a retry. See `origins.ts`. */
 const message = { ...actor, origin: UndefinedOr(Text), message: Value, isAsk: Flag }
 
-const Body = Union(
+const Body = Schema.Union([
   TaggedStruct("Message", { ...message, key: UndefinedOr(Struct(key)), trace: UndefinedOr(Trace) }),
   /** Asks for the events after a number, and waits for one. Without a number it asks for the number of the last. */
   TaggedStruct("Poll", { ...actor, after: UndefinedOr(Num) }),
   /** Removes a dead letter, and sends it again if `isResent`. */
   TaggedStruct("Remove", { key: Text, isResent: Flag })
-)
+])
 
 /** Names the state of a watched actor. A new `generation` says that its events may not explain how it has changed. */
 const Revision = Struct({ generation: Text, changes: Num })
 export type Revision = typeof Revision.Type
 
 /** The name of a type, and its format and its version when a job has called. */
-export const CallFormat = Schema.Tuple(Text, Text, Num)
+export const CallFormat = Schema.Tuple([Text, Text, Num])
 
 /** An actor, or those of a transaction, that an attempt has called first among its `kind`: see `step/FirstCallees.ts`. */
 export const FirstCallee = Struct({ kind: Text, key: Text, subject: Text })
 export type FirstCallee = typeof FirstCallee.Type
 
-const AttemptReport = Union(
+const AttemptReport = Schema.Union([
   TaggedStruct("Running", {}),
   /** It is answered when the call may leave. A call with a key by content has the formats of the called type and of its own. */
   TaggedStruct("Calls", {
@@ -46,13 +45,13 @@ const AttemptReport = Union(
   TaggedStruct("Interrupted", {}),
   /** The elements of a Stream that follow the first `after`. It gets `Done` after their commit, or `Crashed`. */
   TaggedStruct("Elements", { attempt: Text, after: Num, elements: List(Value) })
-)
+])
 
 /** What a client shows at an actor. Of two entries with the same user and connection, the higher `version` is the newer. */
 const PresenceEntry = Struct({ user: Text, connection: Text, version: Num, json: Text })
 export type PresenceEntry = typeof PresenceEntry.Type
 
-const LaterBody = Union(
+const LaterBody = Schema.Union([
   /** The step of a view changes nothing, and answers with `View`. */
   TaggedStruct("Message", {
     ...message,
@@ -68,11 +67,11 @@ const LaterBody = Union(
   /** Deletes these rows of `keys`, which belong to the calls of steps that cannot run again. */
   TaggedStruct("Forget", { rows: List(Text) }),
   /** Deletes a waiting message or a kept state. The `key` of a send is its session and its number. */
-  TaggedStruct("Discard", { ...actor, kind: Schema.Literal("send", "job", "reminder", "state"), key: Text }),
+  TaggedStruct("Discard", { ...actor, kind: Schema.Literals(["send", "job", "reminder", "state"]), key: Text }),
   /** A call of the operator `by`. `target` names a step, a revision or a job. */
   TaggedStruct("Operate", {
     ...actor,
-    action: Schema.Literal(
+    action: Schema.Literals([
       "report",
       "describe",
       "interrupt",
@@ -84,7 +83,7 @@ const LaterBody = Union(
       "purge",
       "deliver",
       "tasks"
-    ),
+    ]),
     by: Text,
     target: Text,
     state: UndefinedOr(Value)
@@ -99,7 +98,7 @@ const LaterBody = Union(
     group: Text,
     serial: Num,
     entries: List(PresenceEntry),
-    known: UndefinedOr(List(Schema.Tuple(Text, Num)))
+    known: UndefinedOr(List(Schema.Tuple([Text, Num])))
   }),
   /** Asks all gateways to check the access to the actor with this digest again. It gets `Done`. */
   TaggedStruct("Recheck", { actor: Text }),
@@ -110,7 +109,7 @@ const LaterBody = Union(
    * admission, and without a `user` all those to the actor.
    */
   TaggedStruct("Admission", { actor: Text, user: UndefinedOr(Text), last: UndefinedOr(Num), millis: Num })
-)
+])
 export type Body =
   | Exclude<typeof Body.Type, { readonly _tag: "Message" }>
   | typeof LaterBody.Type
@@ -153,19 +152,19 @@ export const body = layoutsOf<Body>(
 
 const refusals = ["Unreachable", "Overloaded", "OutboxFull", "Full", "TooLarge", "KeyReused", "Unsupported"] as const
 
-const Outcome = Union(
+const Outcome = Schema.Union([
   TaggedStruct("Done", {}),
   TaggedStruct("Success", { value: Value }),
   TaggedStruct("Failure", { value: Value }),
-  TaggedStruct("Refused", { reason: Schema.Literal(...refusals), detail: Text }),
+  TaggedStruct("Refused", { reason: Schema.Literals(refusals), detail: Text }),
   TaggedStruct("Crashed", { detail: Text }),
   TaggedStruct("Events", { after: Num, values: List(Value) }),
   TaggedStruct("Lost", { first: Num, last: Num }),
   TaggedStruct("Absent", {})
-)
-const LaterOutcome = Union(
+])
+const LaterOutcome = Schema.Union([
   /** After `Unknown` the caller waits for the next owner, which may run another release. */
-  TaggedStruct("Refused", { reason: Schema.Literal("Deadlock", "Unknown", "Paused"), detail: Text }),
+  TaggedStruct("Refused", { reason: Schema.Literals(["Deadlock", "Unknown", "Paused"]), detail: Text }),
   TaggedStruct("Report", { json: Text }),
   TaggedStruct("Conflict", { detail: Text }),
   TaggedStruct("Changes", { after: Num, values: List(Value), revision: Revision }),
@@ -184,7 +183,7 @@ const LaterOutcome = Union(
   TaggedStruct("Rechecks", { ring: Text, last: Num, actors: UndefinedOr(List(Text)) }),
   /** Stands for the answer of a key that has become a mark. That of a transaction has a hash of its `parts`. */
   TaggedStruct("Expired", { hasFailed: Flag, parts: UndefinedOr(Text) })
-)
+])
 export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & {
   readonly isKeyUnused?: boolean
   /** Set if the call repeats one of an earlier attempt: the number of those attempts' calls to the actor, from that one on. */
@@ -248,18 +247,18 @@ const call = { ...address, floor: Num, after: Num, sentAt: Num, isRetry: Flag, b
 const release = { partition: Num, session: Text, floor: Num }
 
 export const peerMessage: Layout<PeerMessage<Uint8Array>> = twoLayouts(
-  Union(
+  Schema.Union([
     TaggedStruct("Call", call),
     TaggedStruct("Answer", {
       ...address,
-      status: Schema.Literal("Done", "Full", "Forgotten", "Moved"),
+      status: Schema.Literals(["Done", "Full", "Forgotten", "Moved"]),
       outcome: UndefinedOr(Bytes)
     }),
     TaggedStruct("Release", release)
-  ),
-  Union(
+  ]),
+  Schema.Union([
     TaggedStruct("Call", { ...call, timeout: Num, blocked: UndefinedOr(List(Text)) }),
-    TaggedStruct("Release", { ...release, answered: List(Schema.Tuple(Num, Num)) })
-  ),
+    TaggedStruct("Release", { ...release, answered: List(Schema.Tuple([Num, Num])) })
+  ]),
   (message) => "timeout" in message || "answered" in message
 )

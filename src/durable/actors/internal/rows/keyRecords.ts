@@ -6,7 +6,7 @@ import { outcome } from "./callRecords.js"
 import { layoutOf, layoutsOf } from "./layouts.js"
 
 const { Array: List, Boolean: Flag, Number: Num, optional, String: Text, Struct, UndefinedOr } = Schema
-const Bytes = Schema.Uint8ArrayFromSelf
+const Bytes = Schema.Uint8Array
 
 /** A row of `keys` as Synod 0.3.0 wrote it. Its row of `expiry` begins with a time of day, and has the key of this row. */
 export const namedKeyRow = layoutOf(Struct({ layout: Text, tag: Text, digest: Text, outcome: Bytes }))

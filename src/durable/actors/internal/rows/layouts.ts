@@ -5,7 +5,7 @@ import { encode } from "../../../../actor/internal/remote/messageCodec.js"
 import * as Codec from "../../../../network/Codec.js"
 
 const { Boolean: Flag, Number: Num, optional, String: Text, Struct } = Schema
-const Bytes = Schema.Uint8ArrayFromSelf
+const Bytes = Schema.Uint8Array
 
 export interface Layout<A> {
   readonly codec: Codec.Codec<A>
@@ -14,7 +14,7 @@ export interface Layout<A> {
   readonly decode: (bytes: Uint8Array) => A
 }
 
-export const lazy = <A, I>(schema: Schema.Schema<A, I>): () => Codec.Codec<A> => {
+export const lazy = <A, I>(schema: Schema.Codec<A, I>): () => Codec.Codec<A> => {
   let codec: Codec.Codec<A> | undefined
   return () => codec ??= Codec.fromSchema(schema)
 }
@@ -36,12 +36,12 @@ export const layoutsOf = <A>(
   return { codec, encode: (value) => encode(codec, value), decode: (bytes) => Codec.decodeSync(codec, bytes) }
 }
 
-export const layoutOf = <A, I>(schema: Schema.Schema<A, I>, number = 1): Layout<A> =>
+export const layoutOf = <A, I>(schema: Schema.Codec<A, I>, number = 1): Layout<A> =>
   layoutsOf({ [number]: lazy(schema) }, () => number)
 
 export const twoLayouts = <A, I, B, J>(
-  first: Schema.Schema<A, I>,
-  second: Schema.Schema<B, J>,
+  first: Schema.Codec<A, I>,
+  second: Schema.Codec<B, J>,
   isSecond: (value: A | B) => boolean
 ): Layout<A | B> =>
   // each codec gets only the values that `isSecond` assigns to it

@@ -22,9 +22,8 @@ export * from "./callRecords.js"
 export * from "./keyRecords.js"
 export type { CallProgress, Key, Layout, Trace, Value } from "./layouts.js"
 
-const { Array: List, Boolean: Flag, Number: Num, optional, String: Text, Struct, TaggedStruct, UndefinedOr, Union } =
-  Schema
-const Bytes = Schema.Uint8ArrayFromSelf
+const { Array: List, Boolean: Flag, Number: Num, optional, String: Text, Struct, TaggedStruct, UndefinedOr } = Schema
+const Bytes = Schema.Uint8Array
 
 /** Whether a value has one of these fields. */
 const hasAny = (...names: ReadonlyArray<string>) => (value: object): boolean =>
@@ -37,7 +36,7 @@ export type CollectionHead = typeof CollectionHead.Type
 const actorFields = {
   id: Text,
   state: UndefinedOr(Value),
-  reminders: List(Schema.Tuple(Text, Text)),
+  reminders: List(Schema.Tuple([Text, Text])),
   firstEvent: Num,
   lastEvent: Num
 }
@@ -56,7 +55,7 @@ const ActorRow = Struct({
   /** Its entries in the indexes. */
   entries: optional(List(Text)),
   /** See `eventNumbers.ts`. */
-  eventOffsets: optional(List(Schema.Tuple(Num, Num))),
+  eventOffsets: optional(List(Schema.Tuple([Num, Num]))),
   /** What a deleted execution of a workflow keeps until a purge. */
   mark: optional(Text)
 })
@@ -107,7 +106,7 @@ export const entryRow = Uint8Array.of(2)
  */
 const BuildRow = Struct({
   wanted: List(Text),
-  complete: List(Schema.Tuple(Text, Num)),
+  complete: List(Schema.Tuple([Text, Num])),
   after: UndefinedOr(Text),
   /** The same for the pass that renews the JSON of collections. */
   rowsAfter: UndefinedOr(Text),
@@ -126,7 +125,7 @@ export const buildRow = withJson(layoutOf(BuildRow, 2))
 export const keptRow = layoutOf(Struct({ ...actor, state: Value, fields: List(Text), time: Num }), 2)
 
 const numbers = List(Num)
-const Repeat = Union(
+const Repeat = Schema.Union([
   TaggedStruct("Every", { millis: Num }),
   TaggedStruct("Cron", {
     zone: UndefinedOr(Text),
@@ -139,7 +138,7 @@ const Repeat = Union(
     /** Whether a day must match both `days` and `weekdays`. */
     and: Flag
   })
-)
+])
 export type Repeat = typeof Repeat.Type
 
 const reminder = { ...actor, name: Text, repeat: UndefinedOr(Repeat), message: UndefinedOr(Value) }
@@ -288,19 +287,19 @@ export const shelfRow = layoutOf(Text, 2)
 
 export const eventRow = layoutOf(Value)
 
-export const stored: Layout<Stored<Uint8Array>> = layoutOf(Union(
+export const stored: Layout<Stored<Uint8Array>> = layoutOf(Schema.Union([
   TaggedStruct("Member", { id: Text, beat: Num, isLeaving: Flag }),
   TaggedStruct("Receipt", { sentAt: Num, outcome: Bytes }),
   TaggedStruct("Sent", { from: Text, to: Text, after: Num, body: Bytes }),
   TaggedStruct("Counter", { value: Num })
-))
+]))
 
 /**
  * A row of `schemas`, under `format/name`: the descriptions of the Schemas of a type, by the name of each part, and its `edits`.
  * `messageVersion` is the earliest version whose messages are known to have the same meaning. Two releases of one
  * version may differ in it, so compare it only with a `version`.
  */
-const Manifest = Struct({ type: Text, version: Num, messageVersion: Num, parts: List(Schema.Tuple(Text, Text)) })
+const Manifest = Struct({ type: Text, version: Num, messageVersion: Num, parts: List(Schema.Tuple([Text, Text])) })
 export type Manifest = typeof Manifest.Type
 export const manifest = layoutOf(Manifest)
 
@@ -308,7 +307,7 @@ export const manifest = layoutOf(Manifest)
 export const rank = layoutOf(Num)
 
 /** A row of `schemas`, under `release/name`: for each type its format, and then those from which it migrates. */
-export const releaseRow = layoutOf(List(Schema.Tuple(Text, List(Text))), 2)
+export const releaseRow = layoutOf(List(Schema.Tuple([Text, List(Text)])), 2)
 
 /**
  * A row of `schemas`, under `served/type/name`: such formats that a host has run. The last to start has the highest number.
@@ -319,7 +318,7 @@ export type Served = typeof Served.Type
 export const servedRow = layoutOf(Served, 2)
 
 /** A row of `schemas`, under `release-jobs/name`: for each type of a release, the tags of its jobs. */
-export const releaseJobsRow = layoutOf(List(Schema.Tuple(Text, List(Text))), 2)
+export const releaseJobsRow = layoutOf(List(Schema.Tuple([Text, List(Text)])), 2)
 
 /**
  * A row of `schemas`, under `served-jobs/type/name`: the tags of the jobs at the start with this `number`. It counts only

@@ -5,9 +5,8 @@
 import * as Schema from "effect/Schema"
 import { actor, Key, layoutOf, Trace, Value, withJson } from "./layouts.js"
 
-const { Array: List, Boolean: Flag, Number: Num, String: Text, Struct, TaggedStruct, Tuple, UndefinedOr, Union } =
-  Schema
-const Bytes = Schema.Uint8ArrayFromSelf
+const { Array: List, Boolean: Flag, Number: Num, String: Text, Struct, TaggedStruct, UndefinedOr } = Schema
+const Bytes = Schema.Uint8Array
 
 export const transactionMark = "!"
 
@@ -44,10 +43,10 @@ const Reason = Struct({ outcome: Bytes, tag: UndefinedOr(Text) })
 export type Reason = typeof Reason.Type
 
 /** Each answer is the outcome that an ask would have got. */
-const Result = Union(
+const Result = Schema.Union([
   TaggedStruct("Committed", { answers: List(Bytes), hasWrites: Flag }),
   TaggedStruct("Aborted", { position: Num, reason: Reason })
-)
+])
 export type Result = typeof Result.Type
 
 /** A hash of the actor of a part, and the digest of its message in a format. A repeated key must come with the same ones. */
@@ -68,7 +67,7 @@ const call = {
 
 const attempt = { id: Text, record: Text, home: Num }
 
-export const TransactionBody = Union(
+export const TransactionBody = Schema.Union([
   TaggedStruct("Begin", { ...call, parts: List(Part) }),
   TaggedStruct("Prepare", {
     ...attempt,
@@ -78,10 +77,10 @@ export const TransactionBody = Union(
   }),
   TaggedStruct("Settle", { id: Text, actor: Text, isCommitted: Flag }),
   TaggedStruct("Finish", { ...attempt, result: Result })
-)
+])
 
 /** A call waits for the result, or an actor gets one of these messages. `since` is a time of day. */
-const Client = Union(
+const Client = Schema.Union([
   TaggedStruct("Call", { ...call, since: Num }),
   TaggedStruct("Actor", {
     ...actor,
@@ -89,12 +88,12 @@ const Client = Union(
     parts: List(Part),
     onCommit: Value,
     onAbort: Value,
-    onFailure: List(Tuple(Text, Value)),
+    onFailure: List(Schema.Tuple([Text, Value])),
     /** The number of attempts that were refused or have crashed, and the cause of the last. */
     failures: Num,
     lastError: UndefinedOr(Text)
   })
-)
+])
 export type Client = typeof Client.Type
 export type ClientOf<Tag> = Extract<Client, { readonly _tag: Tag }>
 
@@ -108,7 +107,7 @@ const Intents = Struct({
 export type Intents = typeof Intents.Type
 
 /** The encoding depends on this order, so a further table goes to the end. */
-const Table = Schema.Literal(
+const Table = Schema.Literals([
   "actors",
   "answers",
   "counters",
@@ -121,7 +120,7 @@ const Table = Schema.Literal(
   "reminders",
   "members",
   "schemas"
-)
+])
 
 const Rows = List(Struct({ table: Table, key: Text, value: UndefinedOr(Bytes) }))
 
@@ -130,7 +129,7 @@ const PreparedStep = Struct({
   rows: Rows,
   sends: List(Struct({ partition: Num, from: Text, to: Text, body: Bytes })),
   /** The names of the actor's collections after the step, by their generations. */
-  collections: List(Tuple(Text, Text)),
+  collections: List(Schema.Tuple([Text, Text])),
   /** The class of its message, and the key of the actor whose job has sent that. */
   tag: Text,
   sender: UndefinedOr(Text),
@@ -166,7 +165,7 @@ const Vote = Struct({
 })
 const request = { id: Text, home: Struct(fence), part: Part }
 
-export const CoordinatorBody = Union(
+export const CoordinatorBody = Schema.Union([
   TaggedStruct("Lock", { ...request, isFirst: Flag, next: Text }),
   TaggedStruct("Decide", {
     ...request,
@@ -174,14 +173,14 @@ export const CoordinatorBody = Union(
     votes: List(Vote),
     receipt: Rows,
     fingerprints: List(Fingerprint),
-    key: Schema.Literal("none", "derived", "given")
+    key: Schema.Literals(["none", "derived", "given"])
   }),
   /** `isReadable` is true if the receiver's node has made the commit. */
   TaggedStruct("Unlock", { id: Text, actor: Text, isCommitted: Flag, isReadable: Flag, isAwaited: Flag }),
   TaggedStruct("AwaitEpoch", { after: Num })
-)
+])
 
-const OwnerReply = Union(
+const OwnerReply = Schema.Union([
   TaggedStruct("Voted", { vote: Vote }),
   TaggedStruct("Committed", { outcome: Bytes, hasReceipt: Flag }),
   TaggedStruct("Aborted", { position: Num, reason: Reason }),
@@ -189,6 +188,6 @@ const OwnerReply = Union(
   TaggedStruct("Lost", {}),
   TaggedStruct("Unfit", {}),
   TaggedStruct("Done", {})
-)
+])
 export type OwnerReply = typeof OwnerReply.Type
 export const ownerReply = layoutOf(OwnerReply)

@@ -6,7 +6,8 @@
  */
 import * as Effect from "effect/Effect"
 import { constUndefined, identity } from "effect/Function"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 
 /** Returns its argument, or undefined in a mode that goes without it. */
 type Optional = <A>(value: A) => A | undefined
@@ -58,7 +59,9 @@ export interface Mode {
 }
 
 /** Continues in a later turn of the event loop. */
-export const nextTurn: Effect.Effect<void> = Effect.async((resume) => void setImmediate(() => resume(Effect.void)))
+export const nextTurn: Effect.Effect<void> = Microtask.callback((resume) =>
+  void setImmediate(() => resume(Effect.void))
+)
 
 export const production: Mode = {
   patience: identity,

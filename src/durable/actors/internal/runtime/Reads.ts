@@ -2,9 +2,9 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { Ring } from "../../../../actor/internal/Ring.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { concurrently } from "../../../../edition/Waits.js"
+import { concurrently } from "../../../../fibers/Waits.js"
 import { ownedTables, sharedTables, type Table } from "../../../../protocols/durable-actors/Rows.js"
+import * as Durations from "../../../../time/Durations.js"
 import { textOf } from "../errors.js"
 import type { ActorStoreError, ActorStoreService, Page, Range, RowKey } from "../stores/types.js"
 import type { Tasks } from "./Tasks.js"
@@ -109,7 +109,7 @@ export class Reads {
     const ranges = tables.map((table) => ({ table, partition: 0, after: probeKey, before: probeKey, limit: 1 }))
     this.isProbing = true
     this.probedFailures = this.failures
-    const probe = Effect.gen(this, function*() {
+    const probe = Effect.gen({ self: this }, function*() {
       const members = { table: "members", partition: 0 } as const
       const [page] = yield* store.scan([{ ...members, after: "", before: undefined, limit: 1 }, ...ranges])
       yield* store.get([...keys, ...page!.rows.map(([key]) => ({ ...members, key }))])
@@ -144,9 +144,9 @@ export class Reads {
   get patient(): ActorStoreService {
     const { store } = this
     const insist = <A>(call: () => Effect.Effect<A, ActorStoreError>): Effect.Effect<A> =>
-      Effect.catchAll(Effect.suspend(call), (error) => {
+      Effect.catch(Effect.suspend(call), (error) => {
         this.report(Cause.fail(error))
-        return Effect.zipRight(Durations.sleep(retryMillis), insist(call))
+        return Effect.andThen(Durations.sleep(retryMillis), insist(call))
       })
     return {
       ...store,

@@ -8,9 +8,10 @@
  */
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import * as Standstill from "../../../../edition/time/Standstill.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
+import * as Durations from "../../../../time/Durations.js"
+import * as Standstill from "../../../../time/Standstill.js"
 import type { Settings } from "../settings.js"
 import type { Tasks } from "./Tasks.js"
 import { secondsOf } from "./Waits.js"
@@ -38,7 +39,7 @@ export class RunningWork {
   }
 
   /** Only one fiber may wait. */
-  readonly empty: Effect.Effect<void> = Effect.async((resume) => {
+  readonly empty: Effect.Effect<void> = Microtask.callback((resume) => {
     if (this.all.size === 0) resume(Effect.void)
     else this.onEmpty = () => resume(Effect.void)
   })
@@ -50,7 +51,7 @@ export class RunningWork {
       Effect.interruptible(Standstill.deadline(Math.max(0, millis)))
     )
     // the closing fiber may have been interrupted, so the race needs one of its own
-    const waited = this.all.size === 0 ? Effect.void : Effect.flatMap(Effect.forkDaemon(wait), Fibers.exitOf)
+    const waited = this.all.size === 0 ? Effect.void : Effect.flatMap(Microtask.forkDetach(wait), Microtask.awaitFiber)
     return Effect.map(waited, () => {
       for (const running of this.all) running.cutOff()
     })
@@ -88,7 +89,7 @@ export class Shutdown {
   private isWaitExplained = false
   private closingLayers = 0
   private timer: AnyFiber | undefined = undefined
-  private readonly open = Effect.unsafeMakeLatch(true)
+  private readonly open = new Microtask.Latch(true)
   private readonly interrupted = new Map<Kind, number>()
 
   /** `isAlone` says whether no other host takes part in this node's work. */
@@ -185,7 +186,7 @@ export class Shutdown {
     })
     this.interrupted.clear()
     if (counts.length === 0) return Effect.void
-    return Effect.logWarning(
+    return ObservedLog.warning(
       `durable actors: a handover has interrupted ${counts.join(", ")}. That work runs again, except for tasks ` +
         `that run at most once. To let it finish, raise handoverTimeout (SYNOD_HANDOVER_TIMEOUT), which is ${
           secondsOf(this.timeout || this.settings.handoverTimeout)
@@ -229,8 +230,8 @@ export class Shutdown {
   }
 
   private changed(): void {
-    if (this.holdsWork) this.open.unsafeClose()
-    else this.open.unsafeOpen()
+    if (this.holdsWork) this.open.closeUnsafe()
+    else this.open.openUnsafe()
     this.onChange()
   }
 

@@ -2,14 +2,14 @@
 import * as Cause from "effect/Cause"
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
+import type * as Exit from "effect/Exit"
 import { type AnyFiber, forkerOf, interruptAll, type References } from "../../../../actor/internal/fiber.js"
 import { safe, safeLines } from "../../../../core/internal/safeText.js"
-import * as AsyncContext from "../../../../edition/AsyncContext.js"
-import * as Clocks from "../../../../edition/Clocks.js"
-import { poll } from "../../../../edition/Fibers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import * as Standstill from "../../../../edition/time/Standstill.js"
+import * as AsyncContext from "../../../../fibers/AsyncContext.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
+import * as OldExit from "../../../../old/Exit.js"
+import * as Durations from "../../../../time/Durations.js"
+import * as Standstill from "../../../../time/Standstill.js"
 import { textOf } from "../errors.js"
 import { unescaped } from "../rows/rowKeys.js"
 import { type Mode, nextTurn } from "./Mode.js"
@@ -37,7 +37,7 @@ export class Tasks {
   /** Returns what the clock of this machine shows. `TimeOfDay` decides whether to believe it. */
   wallClock(): number {
     // oxlint-disable-next-line house/no-wall-clock -- reminders outlive the process
-    return Clocks.timeOfDay(this.clock)
+    return this.clock.currentTimeMillisUnsafe()
   }
 
   /** Returns the time until housekeeping that any tick does. A test that passes days would otherwise stop for each round of it. */
@@ -49,10 +49,10 @@ export class Tasks {
   run<A, E>(effect: Effect.Effect<A, E>, onExit?: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
     if (this.isStopped) return undefined
     const fiber = this.fork(Effect.exit(effect)) // Effect logs the failure of a fiber
-    if (poll(fiber) === null) this.fibers.add(fiber)
+    if (fiber.pollUnsafe() === undefined) this.fibers.add(fiber)
     fiber.addObserver((exit) => {
       this.fibers.delete(fiber)
-      if (!this.isStopped) this.guard(() => onExit?.(Exit.flatten(exit)))
+      if (!this.isStopped) this.guard(() => onExit?.(OldExit.flatten(exit)))
     })
     return fiber
   }
@@ -81,7 +81,7 @@ export class Tasks {
       this.onCrash?.("a defect of Synod has occurred", Cause.die(error))
       const consequence = owner?.abort === undefined ? "" : ". The partition starts again from the store"
       if (this.isNews("defect")) {
-        this.run(Effect.logError(`durable actors: a defect of Synod has occurred${consequence}`, Cause.die(error)))
+        this.run(ObservedLog.error(`durable actors: a defect of Synod has occurred${consequence}`, Cause.die(error)))
       }
       owner?.abort?.()
     }
@@ -101,8 +101,8 @@ export class Tasks {
   }
 
   log(text: string, cause: Cause.Cause<unknown> = Cause.empty): void {
-    if (Cause.isDie(cause)) this.onCrash?.(text, cause)
-    this.run(Effect.logWarning(`durable actors: ${safeLines(text)}`, cause))
+    if (Cause.hasDies(cause)) this.onCrash?.(text, cause)
+    this.run(ObservedLog.warning(`durable actors: ${safeLines(text)}`, cause))
   }
 
   /** Logs a failure of the user's code. A simulation learns of defects in this way, so only repetitions are left out. */
@@ -110,7 +110,7 @@ export class Tasks {
     const line = safe(`${text} at ${unescaped(actor)}`)
     this.onCrash?.(line, cause)
     if (!this.isNews(`${actor} ${text} ${textOf(cause)}`)) return
-    this.run(Effect.annotateLogs(Effect.logWarning(`durable actors: ${line}`, cause), { actor }))
+    this.run(Effect.annotateLogs(ObservedLog.warning(`durable actors: ${line}`, cause), { actor }))
   }
 
   /** Interrupts all fibers, and waits for them. `watch` runs meanwhile. */
@@ -119,7 +119,7 @@ export class Tasks {
       this.isStopped = true
       const watcher = this.fork(watch)
       const wait = Standstill.forFibers(this.clock, interruptAll([...this.fibers]))
-      return Effect.zipRight(wait, interruptAll([watcher]))
+      return Effect.andThen(wait, interruptAll([watcher]))
     })
   }
 }

@@ -1,6 +1,6 @@
 /** The one timer of a node. It ticks at a fixed interval while there is work, and otherwise when something is due. */
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Tasks } from "./Tasks.js"
 
 export class Ticker {

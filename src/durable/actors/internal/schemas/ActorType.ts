@@ -1,12 +1,12 @@
 /** A type of durable actors at runtime: the codecs of its values, and the rules by which it reads other formats. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import { encode } from "../../../../actor/internal/remote/messageCodec.js"
 import type { AnyClass, Supervision, Tagged } from "../../../../actor/internal/types.js"
 import { restart } from "../../../../actor/Supervision.js"
-import { encodedBy, tagOf, untyped } from "../../../../edition/Schemas.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
 import * as Codec from "../../../../network/Codec.js"
 import { conform, survey } from "../../../../network/codec/conformance/conformance.js"
 import { breach, Misfit, nothing, Walk } from "../../../../network/codec/conformance/Walk.js"
@@ -23,6 +23,7 @@ import {
   runOf,
   translatedBy
 } from "../../../../network/codec/translation/sides.js"
+import { encodedBy, tagOf, untyped } from "../../../../network/codec/tree/Schemas.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import { type Manifest, type Value } from "../rows/records.js"
 import { sortKeyOf } from "../rows/sortKeys.js"
@@ -82,7 +83,7 @@ export const rowName = (written: Manifest, row: Value): string => {
   return `the row ${key}of ${row.tag}`
 }
 
-const codecOf = (schema: Schema.Schema.Any): Codec.Codec<unknown> => Codec.fromSchema(untyped(schema))
+const codecOf = (schema: Schema.Top): Codec.Codec<unknown> => Codec.fromSchema(untyped(schema))
 
 const hasClasses = (root: Described): boolean => {
   const nodes = new Set([root])
@@ -151,7 +152,7 @@ export class ActorType {
   /** The classes that take their fields as a plain object. The others are their own Schemas. */
   private readonly classes = new Map<string, new(fields: unknown) => Tagged>()
   /** The Schemas of the state and the collections, by their tags. */
-  private readonly schemas = new Map<string, Schema.Schema.Any>()
+  private readonly schemas = new Map<string, Schema.Top>()
   private readonly layouts = new Map<string, string>()
   private readonly varyingDefaults = new WeakMap<Manifest, Map<string, boolean>>()
   private readonly translations = new WeakMap<Manifest, Map<string, Translation>>()
@@ -192,7 +193,7 @@ export class ActorType {
     if (problem !== undefined) this.refuse(problem)
     this.schemas.set("", state)
     for (const [tag, { key, value }] of Object.entries(declared.collections ?? {})) {
-      this.schemas.set(tag, Schema.ReadonlyMapFromSelf({ key, value }))
+      this.schemas.set(tag, Schema.ReadonlyMap(key, value).annotate({ identifier: "ReadonlyMapFromSelf" }))
     }
     for (const [tag, schema] of this.schemas) this.codecs[stateKindOf({ tag })].set(tag, codecOf(schema))
     this.indexes = Object.entries(declared.indexes ?? {}).sort(([a], [b]) => a < b ? -1 : 1).map((one) =>
@@ -239,8 +240,8 @@ export class ActorType {
     throw new RangeError(`durable actor ${JSON.stringify(this.name)}: ${reason}`)
   }
 
-  private millisOf(name: string, duration: Duration.DurationInput | undefined): number | undefined {
-    const millis = duration === undefined ? undefined : Duration.toMillis(duration)
+  private millisOf(name: string, duration: Duration.Input | undefined): number | undefined {
+    const millis = duration === undefined ? undefined : clampedMillis(duration)
     return millis === undefined || millis >= 1 ? millis : this.refuse(`${name} must be at least 1 ms, got ${millis}`)
   }
 

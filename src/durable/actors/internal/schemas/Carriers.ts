@@ -96,7 +96,7 @@ export class Carriers {
   }
 
   prepare(type: ActorType, value: Written): Effect.Effect<void, ActorStoreError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { formats, store } = this.env
       const written = yield* formats.fetch(type, value)
       if (written === undefined || this.has(type, value)) return

@@ -96,7 +96,7 @@ export class Formats {
 
   /** As `starts`, with the jobs of each release. */
   startsWithJobs(type: string): Effect.Effect<ReadonlyArray<Start>, ActorStoreError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const starts = yield* this.rows(`served/${part(type)}`, servedRow.decode)
       const jobs = yield* this.rows(`served-jobs/${part(type)}`, servedJobsRow.decode)
       return Array.from(
@@ -107,7 +107,7 @@ export class Formats {
   }
 
   manifestOf(format: string): Effect.Effect<Manifest, ActorStoreError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (!this.manifests.has(format)) {
         const value = yield* this.row(`format/${part(format)}`)
         if (value === undefined) {
@@ -136,7 +136,7 @@ export class Formats {
 
   /** Returns the releases of a type that hosts have run. */
   history(type: Pick<ActorType, "chain" | "name">): Effect.Effect<History, ActorStoreError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const [ranks, starts] = [yield* this.ranks(type.name), yield* this.starts(type.name)]
       const returns = yield* this.rows(`return/${part(type.name)}`, rank.decode)
       // the formats of states with carried fields have ranks between those of releases
@@ -171,7 +171,7 @@ export class Formats {
 
   /** Whether a release on another branch, or ahead of this one, has fields in its states that this one does not know. */
   private hasBranches(type: ActorType, served: ReadonlyArray<string>, ranks: ReadonlyMap<string, number>) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (const format of served) {
         const isLater = ranks.get(format)! > (ranks.get(type.format) ?? Infinity)
         if (format === type.format || (!isLater && rollbacksOf(format, served, ranks).length === 0)) continue
@@ -184,7 +184,7 @@ export class Formats {
   }
 
   fetch(type: ActorType, value: Pick<Value, "format">): Effect.Effect<Format | undefined, ActorStoreError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (this.has(type, value)) return this.of(type, value)
       yield* this.store.coordinate([], [])
       const found = yield* this.manifestOf(value.format)

@@ -77,7 +77,7 @@ export class Releases {
 
   private fetch(name: string): Effect.Effect<Release | undefined, ActorStoreError> {
     const { formats } = this.env
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (this.known.get(name) !== undefined) return this.known.get(name)!
       const row = yield* formats.row(`release/${name}`)
       if (row === undefined) return undefined

@@ -1,10 +1,10 @@
 /** Checks the collections and the indexes of a declaration. */
 import * as Schema from "effect/Schema"
-import { untyped } from "../../../../edition/Schemas.js"
 import * as Codec from "../../../../network/Codec.js"
 import { sideOf } from "../../../../network/codec/description/composition.js"
 import { type Described, valueOf } from "../../../../network/codec/description/shape.js"
 import { bare, say } from "../../../../network/codec/description/typeNames.js"
+import { untyped } from "../../../../network/codec/tree/Schemas.js"
 import type { Declared } from "../types.js"
 
 const maxCount = 64

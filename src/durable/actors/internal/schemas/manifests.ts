@@ -1,5 +1,5 @@
 /** What the stored description of a release says, without its code. */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { createHash } from "node:crypto"
 import { Reader, Writer } from "../../../../network/codec/bytes.js"
 import { readSide } from "../../../../network/codec/description/description.js"
@@ -77,7 +77,7 @@ export const sideOf = (manifest: Manifest, part: string): EditedSide | undefined
   cached(cached(sides, manifest, () => new Map()), part, () => {
     const text = textOf(manifest, part)
     return text === undefined ? undefined : {
-      ...Either.getOrThrowWith(
+      ...Result.getOrThrowWith(
         readSide(text),
         (reason) => new TypeError(`the Schema of its ${part} is damaged: ${reason}`)
       ),
@@ -149,4 +149,4 @@ export const canRead = (chain: Chain, kind: Kind, written: Manifest, value: Valu
 
 /** Returns a value as JSON text, or undefined if a part of it has a codec that was written by hand. */
 export const jsonIn = (manifest: Manifest, kind: Kind, { bytes, tag }: Value): string | undefined =>
-  Either.getOrUndefined(Either.try(() => jsonOf(sideOf(manifest, partOf(kind, tag))!.node, bytes)))
+  Result.getOrUndefined(Result.try(() => jsonOf(sideOf(manifest, partOf(kind, tag))!.node, bytes)))

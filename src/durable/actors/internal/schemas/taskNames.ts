@@ -60,7 +60,7 @@ export const storedTaskOf = (
     return hasKeys || isOfTask(manifest) ? keysIn(fields) : undefined
   })
   // the store may lack the format
-  return Effect.catchAllDefect(read, () => Effect.succeed(undefined))
+  return Effect.catchDefect(read, () => Effect.succeed(undefined))
 }
 
 /** Returns a task as logs name it, and as the filter `cause` finds it. */

@@ -8,7 +8,7 @@ import { Answered, isLater } from "../../../../actor/internal/Envelope.js"
 import { lifted } from "../../../../actor/internal/generators.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { refusePromise } from "../../../../core/internal/promises.js"
-import { type Annotate, annotating, type Gate, surrounded } from "../../../../edition/Surroundings.js"
+import { type Annotate, annotating, type Gate, surrounded } from "../../../../fibers/Surroundings.js"
 import { invariant, textOf } from "../errors.js"
 import { Continuations } from "../partition/Continuations.js"
 import { done } from "../partition/Epoch.js"
@@ -143,7 +143,7 @@ export class Attempts {
     draft.origin!.isCutOff = isAbandoned(exit)
     if (draft.excess !== undefined) return this.undo(crashed(draft.excess))
     // a concurrent operator adds the interruptions of its other fibers to a failure
-    const failure = Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)
+    const failure = Cause.hasDies(cause) ? Option.none() : Cause.findErrorOption(cause)
     const crash = this.undo({ _tag: "Crashed", cause })
     if (Option.isNone(failure)) return crash
     if (failure.value instanceof TimedOut) return this.stallOf(draft) ?? crash

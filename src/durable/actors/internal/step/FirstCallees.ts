@@ -6,7 +6,8 @@
  * The same holds for the actors of transactions with the same types. Only such an attempt reads the store.
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { Refused } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import type { FirstCallee } from "../rows/callRecords.js"
@@ -44,10 +45,10 @@ export class FirstCallees {
   /** Those of this attempt, by their kinds. */
   private readonly own = new Map<string, FirstCallee>()
   /** Those of the earlier attempts that this one has not called. Its call opens the latch. */
-  private readonly uncalled = new Map<string, FirstCallee & { readonly latch: Effect.Latch }>()
+  private readonly uncalled = new Map<string, FirstCallee & { readonly latch: Microtask.Latch }>()
 
   constructor(private readonly env: Environment, stored: Stored = []) {
-    for (const one of stored) this.uncalled.set(idOf(one), { ...one, latch: Effect.unsafeMakeLatch() })
+    for (const one of stored) this.uncalled.set(idOf(one), { ...one, latch: new Microtask.Latch() })
   }
 
   /** Notes a call with an automatic key. Returns the callee that must be stored before it leaves. A model stores none. */
@@ -56,7 +57,7 @@ export class FirstCallees {
     const { name } = callee.type
     if (engineTypes.has(name) || isTaskType(env, name) || env.tasks.mode.outside(true) === undefined) return undefined
     const entry = entryOf(callee)
-    this.uncalled.get(idOf(entry))?.latch.unsafeOpen()
+    this.uncalled.get(idOf(entry))?.latch.openUnsafe()
     this.uncalled.delete(idOf(entry))
     return cached(this.own, entry.kind, () => entry)
   }
@@ -67,12 +68,12 @@ export class FirstCallees {
     return Effect.flatMap(this.skippedBy(call), ({ created, skipped }) => {
       if (created === undefined || skipped.length === 0) return exchange()
       const obstacle = newActorDetail(call.callee.parts === undefined ? skipped[0]!.key : undefined, created)
-      return Effect.catchAll(exchange(obstacle), (error) => {
+      return Effect.catch(exchange(obstacle), (error) => {
         if (!(error instanceof Refused && error.detail === obstacle)) return Effect.fail(error)
         const calls = Effect.forEach(skipped, ({ latch }) => latch.await)
         const patience = Durations.sleep(call.isAlone ? 0 : call.timeout)
         const isRefused = () => skipped.some((one) => this.uncalled.has(idOf(one)))
-        return Effect.zipRight(
+        return Effect.andThen(
           Effect.raceFirst(Effect.interruptible(calls), Effect.interruptible(patience)),
           Effect.suspend(() => isRefused() ? Effect.fail(error) : exchange())
         )

@@ -13,7 +13,7 @@ import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { type AnyFiber, hasFinalizers, withFiber } from "../../../../actor/internal/fiber.js"
-import * as Requests from "../../../../edition/Requests.js"
+import * as Requests from "../../../../fibers/Requests.js"
 import type { Refused } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
 import type { FirstCallee } from "../rows/callRecords.js"
@@ -28,7 +28,7 @@ import { earlierSteps } from "./gate.js"
 import { Omission, Repetitions, retriedDetail } from "./Repetitions.js"
 import { type Round, type Rounds, roundsAround } from "./Rounds.js"
 
-export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
+export class CurrentOrigin extends Context.Service<CurrentOrigin, Origin>()("synod/DurableActors/Origin") {}
 Requests.addService(CurrentOrigin)
 
 /** The step or the job of the running fiber, unless that has ended. */
@@ -45,7 +45,7 @@ export const noteOutsideRead = (what: string): Effect.Effect<void> =>
   )
 
 /** The step that has started a fiber. An actor that the step spawns keeps it, so that `self` refuses that actor later. */
-export class StartedIn extends Context.Tag("synod/DurableActors/StartedIn")<StartedIn, Origin>() {}
+export class StartedIn extends Context.Service<StartedIn, Origin>()("synod/DurableActors/StartedIn") {}
 
 /** Ends the name of a step whose call comes from a fiber that it has forked. The step may not wait for that fiber. */
 export const perhaps = "?"
@@ -95,7 +95,7 @@ export interface Blocked {
 
 /** What an origin knows of its step. A job has none, because its actor does not wait for it. */
 export interface RunningStep {
-  readonly scope: Scope.CloseableScope
+  readonly scope: Scope.Closeable
   readonly actor: Blocker
   /** The time for which the keys of its calls must last, whatever `keyLifetime` is. */
   readonly minKeyLifetime: number | undefined

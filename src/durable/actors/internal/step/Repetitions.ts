@@ -7,7 +7,8 @@
  * made up the difference.
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { Refused } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import type { CallProgress, Outcome } from "../rows/records.js"
@@ -105,7 +106,7 @@ interface Calls {
   inFlight: number
   isCounted: boolean
   /** Set while refused calls wait. It opens when `known` has reached `count`, or no call is in flight. */
-  waiting: { readonly count: number; readonly latch: Effect.Latch } | undefined
+  waiting: { readonly count: number; readonly latch: Microtask.Latch } | undefined
 }
 
 export class Repetitions {
@@ -161,13 +162,13 @@ export class Repetitions {
       () => exchange({ row: calls.row, attempt: this.attempt, known: calls.known, failures, isCounted, needsAnswer }),
       (_, exit) => Effect.sync(() => this.onEnd(calls, exit._tag === "Success" ? exit.value : undefined))
     )
-    const untilDecided: Effect.Effect<A, E> = Effect.catchAll(once, (error) => {
+    const untilDecided: Effect.Effect<A, E> = Effect.catch(once, (error) => {
       const count = countIn(error)
       const warn = Effect.sync(() => this.warn(call, error))
       const mayPass = count === undefined ? Effect.succeed(false) : this.awaitRepetitions(call, calls, count)
       return Effect.flatMap(
         Effect.onInterrupt(mayPass, () => warn),
-        (isDue) => isDue ? untilDecided : Effect.zipRight(warn, Effect.fail(error))
+        (isDue) => isDue ? untilDecided : Effect.andThen(warn, Effect.fail(error))
       )
     })
     return untilDecided
@@ -186,7 +187,7 @@ export class Repetitions {
     const { waiting } = calls
     if (waiting === undefined || (calls.known < waiting.count && calls.inFlight > 0)) return
     calls.waiting = undefined
-    waiting.latch.unsafeOpen()
+    waiting.latch.openUnsafe()
   }
 
   /** Returns true when `count` calls are known, and false when no further one has been repeated in time. */
@@ -201,7 +202,7 @@ export class Repetitions {
           deadline = tasks.now() + timeout
         }
         if (tasks.now() >= deadline || (isAlone && calls.inFlight === 0)) return false
-        const { latch } = calls.waiting ??= { count, latch: Effect.unsafeMakeLatch() }
+        const { latch } = calls.waiting ??= { count, latch: new Microtask.Latch() }
         const pause = Durations.sleep(deadline - tasks.now())
         yield* Effect.raceFirst(Effect.interruptible(latch.await), Effect.interruptible(pause))
       }

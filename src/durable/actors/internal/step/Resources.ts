@@ -8,6 +8,7 @@ import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { closeEmpty, hasFinalizers, makeScope } from "../../../../actor/internal/fiber.js"
 import { safe } from "../../../../core/internal/safeText.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import type { Tasks } from "../runtime/Tasks.js"
 
 /** An actor that keeps the resources of this many steps is logged. */
@@ -15,26 +16,26 @@ const manyScopes = 1_000
 
 export class Resources {
   /** The Scope of the latest attempt. The next one uses it too if it is still empty. */
-  private current: Scope.CloseableScope | undefined = undefined
-  private ofWake: Scope.CloseableScope | undefined = undefined
-  private kept: Array<Scope.CloseableScope> = []
+  private current: Scope.Closeable | undefined = undefined
+  private ofWake: Scope.Closeable | undefined = undefined
+  private kept: Array<Scope.Closeable> = []
   private pruneAt = 8
 
   /** `name` is that of the actor. */
   constructor(private readonly tasks: Tasks, private readonly name: string) {}
 
   private closeAll(
-    scopes: ReadonlyArray<Scope.CloseableScope>,
+    scopes: ReadonlyArray<Scope.Closeable>,
     exit: Exit.Exit<unknown, unknown>
   ): Effect.Effect<void> {
     const log = (cause: Cause.Cause<unknown>) =>
-      Effect.logWarning(`durable actors: a finalizer of ${safe(this.name)} has crashed`, cause)
+      ObservedLog.warning(`durable actors: a finalizer of ${safe(this.name)} has crashed`, cause)
     return Effect.uninterruptible(
-      Effect.forEach(scopes, (scope) => Effect.catchAllCause(Scope.close(scope, exit), log), { discard: true })
+      Effect.forEach(scopes, (scope) => Effect.catchCause(Scope.close(scope, exit), log), { discard: true })
     )
   }
 
-  private keep(scope: Scope.CloseableScope): void {
+  private keep(scope: Scope.Closeable): void {
     if (this.kept.push(scope) < this.pruneAt) return
     this.kept = this.kept.filter(hasFinalizers)
     this.pruneAt = Math.max(8, 2 * this.kept.length)
@@ -45,7 +46,7 @@ export class Resources {
   }
 
   /** Returns the Scope for an attempt. */
-  open(): Scope.CloseableScope {
+  open(): Scope.Closeable {
     const { current } = this
     if (current !== undefined && !hasFinalizers(current)) return current
     if (current !== undefined) this.keep(current)

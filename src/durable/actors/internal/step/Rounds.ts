@@ -2,13 +2,13 @@
  * Finds out in which round of `Effect.retry` or `Effect.repeat` a fiber is. Effect puts the metadata of each round into the
  * context, but gives a loop no identity. So this follows each fiber from one context to the next.
  */
-import * as Cause from "effect/Cause"
+import type * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import { constTrue } from "effect/Function"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { betweenTries, firstRound, isBetweenTries, iterationOf, repetitionsOf } from "../../../../edition/Loops.js"
-import { replaceService } from "../../../../edition/Surroundings.js"
+import { errorsOf } from "../../../../fibers/Causes.js"
+import { betweenTries, firstRound, isBetweenTries, iterationOf, repetitionsOf } from "../../../../fibers/Loops.js"
+import { replaceService } from "../../../../fibers/Surroundings.js"
 
 type Iteration = ReturnType<typeof iterationOf>
 
@@ -64,12 +64,12 @@ export class Rounds {
   }
 
   onFailure(fiber: AnyFiber, cause: Cause.Cause<unknown>): void {
-    const errors = new Set([...Cause.failures(cause), ...this.errors.get(fiber) ?? []])
+    const errors = new Set([...errorsOf(cause), ...this.errors.get(fiber) ?? []])
     if (errors.size > 0) this.errors.set(fiber, [...errors].slice(0, maxErrors))
   }
 
   onOperation(fiber: AnyFiber): void {
-    const context = Fibers.contextOf(fiber)
+    const context = fiber.context
     if (context === this.lastContext && fiber === this.lastFiber) return
     this.lastFiber = fiber
     this.lastContext = context

@@ -8,10 +8,9 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { withFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { surrounded } from "../../../../edition/Surroundings.js"
+import { surrounded } from "../../../../fibers/Surroundings.js"
 
-class CurrentWaits extends Context.Tag("synod/DurableActors/ViewWaits")<CurrentWaits, ViewWaits>() {}
+class CurrentWaits extends Context.Service<CurrentWaits, ViewWaits>()("synod/DurableActors/ViewWaits") {}
 
 export class ViewWaits {
   hasWaited = false
@@ -29,7 +28,7 @@ export class ViewWaits {
 /** Marks a wait for the rows of the actor. */
 export const forOwnRows = <A>(wait: Effect.Effect<A>): Effect.Effect<A> =>
   withFiber((fiber) => {
-    const waits = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentWaits))
+    const waits = Option.getOrUndefined(Context.getOption(fiber.context, CurrentWaits))
     if (waits === undefined) return wait
     waits.reading.add(fiber)
     return Effect.ensuring(wait, Effect.sync(() => waits.reading.delete(fiber)))

@@ -3,7 +3,7 @@
  * it tells to which step a promise or a timer belongs.
  */
 import { AsyncLocalStorage, executionAsyncResource } from "node:async_hooks"
-import * as AsyncContext from "../../../../edition/AsyncContext.js"
+import * as AsyncContext from "../../../../fibers/AsyncContext.js"
 
 /** Its first use makes Node.js track all promises of the process, so only the steps of handlers with `self` have an owner. */
 const owners = new AsyncLocalStorage<object>()

@@ -1,7 +1,7 @@
 /** Notices that a view reads the time. Such a view changes without any step, so its watchers need it polled. */
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Clocks from "../../../../edition/Clocks.js"
+import * as Clocks from "../../../../time/Clocks.js"
 
 const usesDate = new WeakMap<object, boolean>()
 
@@ -14,9 +14,13 @@ export const readsDate = (handler: object): boolean =>
 export const onClockRead = <A, E>(handler: Effect.Effect<A, E>, onRead: () => void): Effect.Effect<A, E> =>
   Effect.clockWith((clock) => {
     const watched: Clock.Clock = {
-      ...Clocks.make(() => Clocks.timeOfDay(clock), () => Clocks.monotonic(clock), (time) => clock.sleep(time)),
-      currentTimeMillis: Effect.zipRight(Effect.sync(onRead), clock.currentTimeMillis),
-      currentTimeNanos: Effect.zipRight(Effect.sync(onRead), clock.currentTimeNanos)
+      ...Clocks.make(
+        () => clock.currentTimeMillisUnsafe(),
+        () => clock.monotonicTimeNanosUnsafe(),
+        (time) => clock.sleep(time)
+      ),
+      currentTimeMillis: Effect.andThen(Effect.sync(onRead), clock.currentTimeMillis),
+      currentTimeNanos: Effect.andThen(Effect.sync(onRead), clock.currentTimeNanos)
     }
-    return Effect.withClock(handler, watched)
+    return Effect.provideService(handler, Clock.Clock, watched)
   })

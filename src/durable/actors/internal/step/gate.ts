@@ -1,6 +1,6 @@
 /** Lets a call of a step or a job leave only after the earlier steps of its actor, and after their sends to the same actor. */
 import * as Effect from "effect/Effect"
-import * as Callers from "../../../../edition/Callers.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { laneOf } from "../../../../protocols/durable-actors/Lanes.js"
 import { lastSend } from "../../../../protocols/durable-actors/Owner.js"
 import { sessionOf } from "../../../../protocols/durable-actors/Types.js"
@@ -26,24 +26,24 @@ const hasMoved = () => new Refused({ reason: "Unreachable", detail: "the calling
 const confirmedAt = new WeakMap<Epoch, number>()
 
 /** The latch of each epoch that opens at its next delivery. */
-const deliveries = new WeakMap<Epoch, Effect.Latch>()
+const deliveries = new WeakMap<Epoch, Microtask.Latch>()
 
 /** Call it when a send of this epoch has been handled. */
 export const noteDelivery = (epoch: Epoch): void => {
   const latch = deliveries.get(epoch)
   deliveries.delete(epoch)
-  latch?.unsafeOpen()
+  latch?.openUnsafe()
 }
 
 const pause = (epoch: Epoch, millis: number): Effect.Effect<void> =>
   epoch.env.tasks.mode.pause(millis, () => {
-    if (!deliveries.has(epoch)) deliveries.set(epoch, Effect.unsafeMakeLatch())
+    if (!deliveries.has(epoch)) deliveries.set(epoch, new Microtask.Latch())
     return deliveries.get(epoch)!.await
   })
 
 /** Waits until the steps so far are durable, and the store has confirmed the epoch. */
 const commit = (epoch: Epoch): Effect.Effect<void, Refused> =>
-  Callers.callback((resume) => {
+  Microtask.callback((resume) => {
     const refuse = () => resume(Effect.fail(hasMoved()))
     if (!epoch.isOpen) return refuse()
     const now = epoch.env.tasks.now()

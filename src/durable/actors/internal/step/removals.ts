@@ -3,6 +3,7 @@
  * needs them. But in a full store they decide whether the step fits, so there the stage `load` reads them.
  */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { nextCount } from "../runtime/Reads.js"
 import { type Draft, rowIdOf } from "./Draft.js"
 
@@ -17,7 +18,7 @@ export const loadRemovals = (draft: Draft): Effect.Effect<void> | undefined => {
   if (rows.length === 0) return undefined
   const read = Effect.gen(function*() {
     // an earlier step may have written one of the rows
-    yield* Effect.async<void>((resume) => void epoch.step({ onCommitted: () => resume(Effect.void) }))
+    yield* Microtask.callback<void>((resume) => void epoch.step({ onCommitted: () => resume(Effect.void) }))
     for (let count = 16; rows.length > 0;) {
       const next = rows.splice(0, count)
       const values = yield* reads.patient.get(next.map(({ key, table }) => ({ table, partition, key })))

@@ -4,7 +4,7 @@ import * as Data from "effect/Data"
 import type * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Epoch } from "../partition/Epoch.js"
 
 export class TimedOut

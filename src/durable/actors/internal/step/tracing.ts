@@ -1,6 +1,6 @@
 /** How logs and traces show a handler or a job. */
 import * as Effect from "effect/Effect"
-import * as Spans from "../../../../edition/Spans.js"
+import * as Spans from "../../../../fibers/Spans.js"
 
 /** The log annotations and the span attributes that name an actor. */
 export const labelsOf = (actorType: string, actorId: string) => ({ actorType, actorId })

@@ -1,6 +1,7 @@
 /** The snapshots that a server holds for other nodes. Each has a name that its reader has drawn, so requests may repeat. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { snapshotEnded, watched } from "./snapshots.js"
 import type { ActorStoreError, ActorStoreService, Snapshot, SnapshotLevel } from "./types.js"
 
@@ -24,21 +25,20 @@ export class LentSnapshots {
   open(name: string, level: SnapshotLevel): Effect.Effect<Snapshot, ActorStoreError> {
     return Effect.flatMap(Deferred.make<Snapshot, ActorStoreError>(), (taken) => {
       if (this.lent.has(name) || this.ended.has(name)) return this.get(name)
-      const closed = Effect.unsafeMakeLatch()
-      this.lent.set(name, { taken, close: () => closed.unsafeOpen() })
+      const closed = new Microtask.Latch()
+      this.lent.set(name, { taken, close: () => closed.openUnsafe() })
       const hold = Effect.matchCauseEffect(Effect.map(this.store.snapshot(level), watched), {
         onFailure: (cause) => Deferred.failCause(taken, cause),
-        onSuccess: (snapshot) =>
-          Effect.zipLeft(Deferred.succeed(taken, snapshot), Effect.race(snapshot.idle, closed.await))
+        onSuccess: (snapshot) => Effect.tap(Deferred.succeed(taken, snapshot), Effect.race(snapshot.idle, closed.await))
       })
       this.fork(Effect.map(Effect.scoped(hold), () => this.close(name)))
-      return Deferred.await(taken)
+      return Microtask.awaitDeferred(taken)
     })
   }
 
   get(name: string): Effect.Effect<Snapshot, ActorStoreError> {
     const one = this.lent.get(name)
-    return one === undefined ? Effect.fail(snapshotEnded) : Deferred.await(one.taken)
+    return one === undefined ? Effect.fail(snapshotEnded) : Microtask.awaitDeferred(one.taken)
   }
 
   close(name: string): void {

@@ -16,12 +16,13 @@ import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { fromSchema } from "../../../../network/Codec.js"
 import type { Endpoint, NetworkJoinError } from "../../../../network/Network.js"
 import type { View, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { type Fork, makeFork } from "../../../../services/consensus/internal/replica/background.js"
 import { type HasRest, readRest, type Rest } from "../../../../services/consensus/internal/replica/logRest.js"
+import * as Durations from "../../../../time/Durations.js"
 import { Beats, memberIn, type Renewal } from "./Beats.js"
 import { machineName, viewOf } from "./machine.js"
 import { type Backend, failure, local } from "./service.js"
@@ -30,17 +31,17 @@ import type { ActorStoreError, ActorStoreService } from "./types.js"
 type V = Uint8Array
 type Round = Effect.Effect<View<V>, ActorStoreError>
 
-const { Int, Struct, TaggedStruct, Uint8ArrayFromSelf: Bytes } = Schema
+const { Int, Struct, TaggedStruct } = Schema
 
-const Message = Schema.Union(
+const Message = Schema.Union([
   TaggedStruct("Renew", {
     id: Int,
     index: Int,
-    renewal: Struct({ key: Schema.String, logged: Bytes, value: Bytes, beat: Schema.Number })
+    renewal: Struct({ key: Schema.String, logged: Schema.Uint8Array, value: Schema.Uint8Array, beat: Schema.Number })
   }),
   TaggedStruct("Ping", { id: Int }),
   TaggedStruct("Answer", { id: Int, agrees: Schema.Boolean })
-)
+])
 type Message = typeof Message.Type
 
 /** Shorter than the time between two heartbeats, so that the wait costs no round. */
@@ -55,7 +56,12 @@ export const withRenewals = (
   replica: Backend & HasRest
 ): Effect.Effect<ActorStoreService, NetworkJoinError, Scope.Scope> =>
   Effect.gen(function*() {
-    const renewals = new Renewals(store, replica, yield* makeFork, yield* Random.nextIntBetween(0, 2 ** 48))
+    const renewals = new Renewals(
+      store,
+      replica,
+      yield* makeFork,
+      yield* Random.nextIntBetween(0, 2 ** 48, { halfOpen: true })
+    )
     renewals.endpoint = yield* store.network.join<Message>({
       node: store.node,
       channel: `${machineName}/beats`,
@@ -145,7 +151,7 @@ class Renewals {
     const { index } = rest
     const renewal = renewalOf(write, view)
     if (renewal === undefined || !this.keep(index, renewal)) return this.store.coordinate([write], [])
-    return Effect.async<View<V>, ActorStoreError>((resume) =>
+    return Microtask.callback<View<V>, ActorStoreError>((resume) =>
       this.poll(
         rest,
         { _tag: "Renew", id: this.id++, index, renewal },

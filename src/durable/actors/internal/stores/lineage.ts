@@ -40,7 +40,8 @@ export const note = (key: string, value: number): Write<Uint8Array> => ({
 export const successorOf = (previous: number): Effect.Effect<number> =>
   Effect.gen(function*() {
     const micros = 1_000 * Math.floor(yield* Clock.currentTimeMillis)
-    return (micros > previous ? micros : previous + 2 ** 32) + (yield* Random.nextIntBetween(0, 1_000))
+    return (micros > previous ? micros : previous + 2 ** 32) +
+      (yield* Random.nextIntBetween(0, 1_000, { halfOpen: true }))
   })
 
 const copyKeysIn = ({ members }: Pick<View<unknown>, "members">): ReadonlyArray<string> =>

@@ -1,9 +1,10 @@
 /** Reads whole tables in pages. A listing sees each step that was answered before it began. */
 import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
+import * as OldStream from "../../../../old/Stream.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import * as records from "../rows/records.js"
 import { endOf, generationPrefix, middleOfReminder, part, prefixOfReminder } from "../rows/rowKeys.js"
@@ -42,7 +43,7 @@ export const rowsOf = (
     before,
     left
   })
-  const pages = Stream.paginateChunkEffect(
+  const pages = OldStream.paginateChunkEffect(
     from(0, start),
     ({ after, before, left, partition }) =>
       Effect.gen(function*() {
@@ -64,7 +65,7 @@ export const rowsOf = (
           : from(partition + 1, start)
         const all = first === undefined ? rows : [[partition, start, first] as const, ...rows]
         return [
-          Chunk.unsafeFromArray(all),
+          Chunk.fromArrayUnsafe(all),
           next.partition < store.partitions ? Option.some(next) : Option.none()
         ] as const
       })
@@ -74,7 +75,7 @@ export const rowsOf = (
 
 /** A row that cannot be decoded belongs to no release of the user. Its owner reports it. */
 export const readable = <A>(decode: () => A | undefined): ReadonlyArray<A> => {
-  const value = Either.getOrUndefined(Either.try(decode))
+  const value = Result.getOrUndefined(Result.try(decode))
   return value === undefined ? [] : [value]
 }
 
@@ -91,7 +92,7 @@ export const stateIn = (value: Uint8Array): ReadonlyArray<Owned> =>
   })
 
 const statesOf = (store: ActorStoreService, type: string, sample?: number) =>
-  Stream.mapConcat(rowsOf(store, "actors", part(type), sample), ([, , value]) => stateIn(value))
+  OldStream.mapConcat(rowsOf(store, "actors", part(type), sample), ([, , value]) => stateIn(value))
 
 /** The number of rows that one actor adds to a sample. */
 const sampledRows = 32
@@ -105,7 +106,7 @@ export const contentsOf = (
 ): Stream.Stream<Owned, ActorStoreError> => {
   if (tag === "") return statesOf(store, type, sample)
   const limit = sample === undefined ? 256 : sampledRows
-  const owners = Stream.mapConcat(
+  const owners = OldStream.mapConcat(
     rowsOf(store, "actors", part(type), sample),
     ([partition, , value]) =>
       readable(() => {
@@ -114,10 +115,10 @@ export const contentsOf = (
         return head && { id, partition, prefix: generationPrefix(head.generation) }
       })
   )
-  const rows = Stream.flatMap(
+  const rows = OldStream.flatMap(
     owners,
     ({ id, partition, prefix }) =>
-      Stream.paginateChunkEffect(
+      OldStream.paginateChunkEffect(
         prefix,
         (after) =>
           Effect.map(
@@ -125,7 +126,7 @@ export const contentsOf = (
             ([page]) => {
               const found = page!.rows.flatMap(([, row]) => readable(() => records.collectionRow.decode(row)))
               return [
-                Chunk.unsafeFromArray(found.map(({ bytes, format }): Owned => ({ id, state: { format, tag, bytes } }))),
+                Chunk.fromArrayUnsafe(found.map(({ bytes, format }): Owned => ({ id, state: { format, tag, bytes } }))),
                 page!.hasMore && sample === undefined ? Option.some(page!.rows.at(-1)![0]) : Option.none()
               ] as const
             }
@@ -172,10 +173,10 @@ export const partIn = (value: Uint8Array): ReadonlyArray<Addressed> =>
 
 /** Lists the sends, the jobs and the reminders. */
 export const storedMessages = (store: ActorStoreService) =>
-  Stream.flatMap(
+  OldStream.flatMap(
     Stream.make(...["send", "job", "reminder"] as const),
     (kind) =>
-      Stream.mapConcat(
+      OldStream.mapConcat(
         rowsOf(store, tableOf[kind]),
         ([partition, key, value]) =>
           messageIn(kind, value).map(({ id, message, type }) => ({ kind, partition, key, type, id, message }))

@@ -1,11 +1,11 @@
 /** A store in the memory of one process: the machine without replication. */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Durations from "../../../../edition/time/Durations.js"
 import type { NetworkService } from "../../../../network/Network.js"
 import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import { limitsOf } from "../../../../services/consensus/internal/replica/limits.js"
 import { Unavailable } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import * as Durations from "../../../../time/Durations.js"
 import { checkPartitions, defaultPartitions } from "./arguments.js"
 import { growthOf, memoryMachine, needsRoom, tablesOf } from "./memoryMachine.js"
 import { type Backend, serviceOf } from "./service.js"

@@ -5,11 +5,11 @@ import { ownedTables, sharedTables } from "../../../../protocols/durable-actors/
 
 export const channel = "actor-store/calls"
 
-const { Array: List, Boolean: Flag, Int, Literal, String: Text, Struct, TaggedStruct, UndefinedOr, Union } = Schema
+const { Array: List, Boolean: Flag, Int, String: Text, Struct, TaggedStruct, UndefinedOr } = Schema
 
-const Bytes = Schema.Uint8ArrayFromSelf
-const Table = Literal(...ownedTables, ...sharedTables)
-const Rows = List(Schema.Tuple(Text, Bytes))
+const Bytes = Schema.Uint8Array
+const Table = Schema.Literals([...ownedTables, ...sharedTables])
+const Rows = List(Schema.Tuple([Text, Bytes]))
 const Writes = List(Struct({ table: Table, key: Text, value: UndefinedOr(Bytes) }))
 
 const part = { partition: Int, epoch: Int, writes: Writes }
@@ -31,7 +31,7 @@ const reading = {
   maxBytes: Int
 }
 
-const Call = Union(
+const Call = Schema.Union([
   /** A starting replica needs only the number of partitions, and no store that serves. */
   TaggedStruct("Describe", { isFromReplica: Flag }),
   TaggedStruct("Coordinate", { writes: Writes, claims: List(Struct({ partition: Int, epoch: Int, owner: Text })) }),
@@ -39,11 +39,11 @@ const Call = Union(
   TaggedStruct("Get", { ...reading, keys: List(Struct({ table: Table, partition: Int, key: Text })) }),
   TaggedStruct("Scan", { ...reading, ranges: Ranges }),
   TaggedStruct("Usage", {}),
-  TaggedStruct("OpenSnapshot", { name: Text, level: Literal("latest", "stale") }),
+  TaggedStruct("OpenSnapshot", { name: Text, level: Schema.Literals(["latest", "stale"]) }),
   /** `lifetime` is that of the server which has opened the snapshot. */
   TaggedStruct("ScanSnapshot", { name: Text, lifetime: Int, maxBytes: Int, ranges: Ranges }),
   TaggedStruct("CloseSnapshot", { name: Text })
-)
+])
 
 const view = { members: Rows, partitions: List(Struct({ owner: Text, epoch: Int })) }
 const Pages = List(Struct({ rows: Rows, hasMore: Flag }))
@@ -52,14 +52,14 @@ const Usage = Struct({
   bytes: Schema.Number,
   maxBytes: Schema.Number,
   isFull: Flag,
-  tables: Schema.Record({ key: Text, value: Schema.Number })
+  tables: Schema.Record(Text, Schema.Number)
 })
 
 /** An answer has the tag of its call. That of a read may cover only the first keys or ranges. */
-const Answer = Union(
+const Answer = Schema.Union([
   TaggedStruct("Describe", { partitions: Int, maxCommitBytes: Int, takesForeignWrites: Flag }),
-  TaggedStruct("Coordinate", { ...view, loggedBeats: List(Schema.Tuple(Text, Schema.Number)) }),
-  TaggedStruct("Commit", { verdicts: List(Literal("Committed", "Fenced", "Full")) }),
+  TaggedStruct("Coordinate", { ...view, loggedBeats: List(Schema.Tuple([Text, Schema.Number])) }),
+  TaggedStruct("Commit", { verdicts: List(Schema.Literals(["Committed", "Fenced", "Full"])) }),
   TaggedStruct("Get", { values: List(UndefinedOr(Bytes)) }),
   TaggedStruct("Scan", { pages: Pages }),
   TaggedStruct("Usage", { usage: UndefinedOr(Usage) }),
@@ -67,13 +67,13 @@ const Answer = Union(
   TaggedStruct("ScanSnapshot", { pages: Pages }),
   TaggedStruct("CloseSnapshot", {}),
   TaggedStruct("Failure", { detail: Text })
-)
+])
 
-const Message = Union(
+const Message = Schema.Union([
   TaggedStruct("Request", { id: Int, call: Call }),
   /** `lifetime` is drawn at each start of a server. */
   TaggedStruct("Reply", { id: Int, lifetime: Int, answer: Answer })
-)
+])
 
 export type Call = typeof Call.Type
 export type Answer = typeof Answer.Type

@@ -1,8 +1,8 @@
 /** Tells the node that uses a store of the claims of its own operator. It would otherwise wait for its next heartbeat. */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import * as Durations from "../../../../edition/time/Durations.js"
 import type { Ownership } from "../../../../protocols/durable-actors/Rows.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { ActorStoreService } from "./types.js"
 
 /** Begins a round unless one runs, and returns the owners that the node knows. A node without rounds knows none. */

@@ -9,18 +9,18 @@
  * has caught up for this node, and no other one has answered since that read began.
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Random from "effect/Random"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import { isNodeId, type NodeId } from "../../../../core/NodeId.js"
-import * as Callers from "../../../../edition/Callers.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Sides from "../../../../edition/Sides.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import * as Standstill from "../../../../edition/time/Standstill.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../../network/Network.js"
+import * as OldEffect from "../../../../old/Effect.js"
 import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../../services/consensus/internal/replica/limits.js"
+import * as Durations from "../../../../time/Durations.js"
+import * as Standstill from "../../../../time/Standstill.js"
 import { checkCommit, checkCoordinate } from "./arguments.js"
 import { Beats } from "./Beats.js"
 import { type Answer, type Call, channel, codec, type Message } from "./messages.js"
@@ -96,7 +96,7 @@ class Caller {
       const call = callOf(server)
       const patience = millis ?? this.patience.get(call._tag) ?? minPatienceMillis
       const begun = this.now()
-      const answered = Durations.patiently(Effect.timeoutTo(this.request(server, call), {
+      const answered = Durations.patiently(OldEffect.timeoutTo(this.request(server, call), {
         duration: patience,
         onSuccess: (answer): Answer | undefined => answer,
         onTimeout: () => undefined
@@ -135,7 +135,7 @@ class Caller {
   }
 
   private request(server: NodeId, call: Call): Effect.Effect<Answer> {
-    return Callers.callback<Answer>((resume) => {
+    return Microtask.callback<Answer>((resume) => {
       const id = this.id++
       this.waiters.set(id, {
         server,
@@ -165,8 +165,8 @@ export const makeRemote = (
     }
     const network = yield* Network
     const now = yield* Durations.makeStopwatch
-    const place = yield* Random.nextIntBetween(0, replicas.length)
-    const caller = new Caller(replicas, place, yield* Random.nextIntBetween(0, 2 ** 48), now)
+    const place = yield* Random.nextIntBetween(0, replicas.length, { halfOpen: true })
+    const caller = new Caller(replicas, place, yield* Random.nextIntBetween(0, 2 ** 48, { halfOpen: true }), now)
     caller.endpoint = yield* network.join<Message>({
       node,
       channel,
@@ -224,7 +224,7 @@ const snapshotOf = (caller: Caller, level: SnapshotLevel, maxBytes: number, now:
     const close = Effect.interruptible(
       Standstill.duringStop(Effect.ignore(Effect.retry(askToClose, { times: 1 })), Effect.void)
     )
-    yield* Effect.addFinalizer(() => Effect.flatMap(Effect.forkDaemon(close), Fibers.exitOf))
+    yield* Effect.addFinalizer(() => Effect.flatMap(Microtask.forkDetach(close), Microtask.awaitFiber))
     // the server may wait for a majority, and keeps a place until it has answered
     const { lifetime, view } = yield* caller.call(() => ({ _tag: "OpenSnapshot", name, level }), server, openMillis)
     const scan = scanInPortions((ranges, maxBytes) => {
@@ -240,10 +240,10 @@ const usageOf = (caller: Caller) => Effect.map(caller.call(() => ({ _tag: "Usage
 const describe = (caller: Caller, now: () => number) =>
   Effect.gen(function*() {
     for (let warnAt = now() + warningMillis;; yield* Effect.sleep(startPauseMillis)) {
-      const outcome = yield* Effect.either(caller.call(() => ({ _tag: "Describe", isFromReplica: false })))
-      if (Either.isRight(outcome)) return Sides.right(outcome)
+      const outcome = yield* Effect.result(caller.call(() => ({ _tag: "Describe", isFromReplica: false })))
+      if (Result.isSuccess(outcome)) return outcome.success
       if (now() < warnAt) continue
       warnAt = now() + warningMillis
-      yield* Effect.logWarning(`this node waits for the store of the durable actors: ${Sides.left(outcome).detail}`)
+      yield* ObservedLog.warning(`this node waits for the store of the durable actors: ${outcome.failure.detail}`)
     }
   })

@@ -6,14 +6,13 @@
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import * as Sides from "../../../../edition/Sides.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { makeMutex } from "../../../../edition/Waits.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
+import { makeMutex } from "../../../../fibers/Waits.js"
 import { type HasRest, readRest } from "../../../../services/consensus/internal/replica/logRest.js"
 import {
   type HasStored,
@@ -24,6 +23,7 @@ import {
 } from "../../../../services/consensus/internal/replica/logTail.js"
 import { isDiskFull } from "../../../../services/consensus/internal/replica/status/obstacle.js"
 import { type Replica, type StartError, Unavailable } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import * as Durations from "../../../../time/Durations.js"
 
 export type Reopening<S, C, R> =
   & Pick<Replica<S, C, R>, "changeMembership" | "propose" | "read" | "status">
@@ -61,12 +61,12 @@ const whileFull = (problem = ""): string =>
 const holding = (mutex: ReturnType<typeof makeMutex>): Effect.Effect<void, string, Scope.Scope> =>
   Effect.gen(function*() {
     const held = yield* Deferred.make<void>()
-    yield* Effect.forkScoped(
-      Effect.interruptible(mutex(Effect.zipRight(Deferred.succeed(held, undefined), Effect.never)))
+    yield* Microtask.forkScoped(
+      Effect.interruptible(mutex(Effect.andThen(Deferred.succeed(held, undefined), Effect.never)))
     )
-    yield* Effect.timeoutFail(Effect.interruptible(Deferred.await(held)), {
+    yield* Effect.timeoutOrElse(Effect.interruptible(Microtask.awaitDeferred(held)), {
       duration: turnMillis,
-      onTimeout: () => busy
+      orElse: () => Effect.fail(busy)
     })
   })
 
@@ -74,10 +74,10 @@ export const reopening = <S, C, R, Needs>(
   start: Effect.Effect<Replica<S, C, R> & HasRest & HasStored<S, C> & HasTail<C>, StartError, Needs>
 ): Effect.Effect<Reopening<S, C, R>, StartError, Needs | Scope.Scope> =>
   Effect.gen(function*() {
-    const lifetimes = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
-    const open = Effect.flatMap(Scope.fork(lifetimes, ExecutionStrategy.sequential), (scope) => {
+    const lifetimes = yield* Scope.fork(yield* Effect.scope, "sequential")
+    const open = Effect.flatMap(Scope.fork(lifetimes, "sequential"), (scope) => {
       const close = Effect.uninterruptible(Scope.close(scope, Exit.void))
-      const started = Effect.tapError(Scope.extend(start, scope), () => close)
+      const started = Effect.tapError(Scope.provide(start, scope), () => close)
       return Effect.map(started, (replica) => ({ close, replica, isCurrent: false }))
     })
     let present = { ...yield* open, isCurrent: true }
@@ -96,20 +96,20 @@ export const reopening = <S, C, R, Needs>(
         yield* Stream.runDrain(present.replica.statusChanges)
         const ended = yield* present.replica.status
         if (ended.isDiskFull !== true) return
-        yield* Effect.logError(`${ended.node}: the disk is full; the actor store continues when it has room again`)
+        yield* ObservedLog.error(`${ended.node}: the disk is full; the actor store continues when it has room again`)
         yield* files(present.close)
         for (let millis = firstMillis;; millis = Math.min(2 * millis, longestMillis)) {
           yield* Durations.sleep(millis)
-          const next = yield* Effect.either(reopen)
-          if (Either.isRight(next)) break
-          if (isDiskFull(Sides.left(next))) continue
-          problem = `the node has stopped: ${Sides.left(next).message}`
-          return yield* Effect.logError(`${ended.node}: ${problem}`)
+          const next = yield* Effect.result(reopen)
+          if (Result.isSuccess(next)) break
+          if (isDiskFull(next.failure)) continue
+          problem = `the node has stopped: ${next.failure.message}`
+          return yield* ObservedLog.error(`${ended.node}: ${problem}`)
         }
         yield* Effect.logInfo(`${ended.node}: the actor store has opened its files again`)
       }
     })
-    yield* Effect.forkScoped(Effect.interruptible(watch))
+    yield* Microtask.forkScoped(Effect.interruptible(watch))
     const status = Effect.map(Effect.suspend(() => present.replica.status), (own) =>
       problem !== undefined
         ? { ...own, problem, isDiskFull: undefined }
@@ -118,16 +118,16 @@ export const reopening = <S, C, R, Needs>(
         : own)
     const isFull = Effect.map(status, (own) => own.isDiskFull === true)
     const storedIfFull = Effect.gen(function*() {
-      const turn = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
-      yield* Scope.extend(holding(files), turn)
+      const turn = yield* Scope.fork(yield* Effect.scope, "sequential")
+      yield* Scope.provide(holding(files), turn)
       while (now() < trialEnd && !(yield* isFull)) yield* Durations.sleep(lookMillis)
       const read = present.replica[readStored]
       if (read === undefined || !(yield* isFull)) return yield* Effect.as(Scope.close(turn, Exit.void), undefined)
       yield* present.close
-      return yield* Scope.extend(read, turn)
+      return yield* Scope.provide(read, turn)
     })
     const withCause = <A, E>(call: () => Effect.Effect<A, E>) =>
-      Effect.catchAll(
+      Effect.catch(
         Effect.suspend(call),
         (error): Effect.Effect<never, E | Unavailable> =>
           error instanceof Unavailable && error.reason === "Stopped"
@@ -141,7 +141,7 @@ export const reopening = <S, C, R, Needs>(
           const own = present
           if (own.isCurrent || options?.level !== "sequential") return own.replica.read(f, options)
           // a new replica does not know what the earlier one has shown
-          return Effect.zipRight(own.replica.read(() => own.isCurrent = true), own.replica.read(f, options))
+          return Effect.andThen(own.replica.read(() => own.isCurrent = true), own.replica.read(f, options))
         }),
       changeMembership: (changes, options) => Effect.suspend(() => present.replica.changeMembership(changes, options)),
       status,

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { Network, type NetworkService } from "../../../../network/Network.js"
 import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../../services/consensus/internal/replica/limits.js"
@@ -11,6 +11,7 @@ import type { Listing } from "../../../../services/consensus/internal/replica/me
 import * as Removal from "../../../../services/consensus/internal/replica/members/removal.js"
 import { RemovalNotice } from "../../../../services/consensus/internal/replica/status/removalNotice.js"
 import { Consensus, type Replica, type StartError } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import * as Durations from "../../../../time/Durations.js"
 import { checkPartitions, checkRecorded, defaultPartitions } from "./arguments.js"
 import type { Command, Result } from "./commands.js"
 import { machineName, partitionsOf, type ReadonlyRows } from "./machine.js"
@@ -104,7 +105,7 @@ const askOthers = (
         endpoint.send(other, { _tag: "Request", id: 0, call: { _tag: "Describe", isFromReplica: true } })
       }
     })
-    yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.delay(ask, askMillis))))
+    yield* Microtask.forkScoped(Effect.interruptible(Microtask.forever(Effect.delay(ask, askMillis))))
   })
 
 const tooLate = (partitions: number) =>
@@ -124,7 +125,7 @@ const unlessRemoved = (store: ActorStoreService, removal: Removal.Removal | unde
 
 /** A follower may get the answer to a commit before it applies that commit. The read waits until it has. */
 const sizeOf = (replica: StoreReplica): Gauge["size"] =>
-  Effect.match(Effect.zipRight(replica.read(() => undefined, local), replica.status), {
+  Effect.match(Effect.andThen(replica.read(() => undefined, local), replica.status), {
     onFailure: () => undefined,
     onSuccess: ({ sizes }) => sizes && { bytes: sizes.state.bytes, maxBytes: sizes.state.limit }
   })

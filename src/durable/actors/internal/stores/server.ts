@@ -5,7 +5,8 @@ import * as FiberSet from "effect/FiberSet"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Causes from "../../../../edition/Causes.js"
+import * as Causes from "../../../../fibers/Causes.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Endpoint, NetworkJoinError } from "../../../../network/Network.js"
 import { type Batch, hasWrites, overheadBytes, type Verdict } from "../../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../../services/consensus/internal/replica/limits.js"
@@ -34,10 +35,10 @@ export const serve = (
   knowsPartitions: () => boolean = () => false
 ): Effect.Effect<void, NetworkJoinError, Scope.Scope> =>
   Effect.gen(function*() {
-    const lifetime = yield* Random.nextIntBetween(0, 2 ** 48)
+    const lifetime = yield* Random.nextIntBetween(0, 2 ** 48, { halfOpen: true })
     const fork = yield* FiberSet.makeRuntime()
     const server: Server = { store, lifetime, snapshots: new LentSnapshots(store, fork) }
-    const joined = yield* Effect.makeLatch()
+    const joined = yield* Effect.sync(() => new Microtask.Latch())
     const reply = (to: NodeId, id: number, answer: Answer) => endpoint.send(to, { _tag: "Reply", id, lifetime, answer })
     const endpoint: Endpoint<Message> = yield* store.network.join<Message>({
       node: store.node,
@@ -62,7 +63,7 @@ export const serve = (
 
 const detailOf = (cause: Cause.Cause<ActorStoreError>): string =>
   Causes.onlyError(cause)?.detail ??
-    (Cause.isInterruptedOnly(cause) ? "the node has stopped" : String(Cause.squash(cause)))
+    (Cause.hasInterruptsOnly(cause) ? "the node has stopped" : String(Cause.squash(cause)))
 
 const descriptionOf = ({ maxCommitBytes, partitions, takesForeignWrites }: ActorStoreService): Answer => (
   { _tag: "Describe", partitions, maxCommitBytes, takesForeignWrites: takesForeignWrites?.() === true }

@@ -1,7 +1,6 @@
 /** The calls of a store, as commands and reads of its machine. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
-import * as Sides from "../../../../edition/Sides.js"
+import * as EffectResult from "effect/Result"
 import { type Batch, hasWrites } from "../../../../protocols/durable-actors/Rows.js"
 import { briefly, type BriefOptions } from "../../../../services/consensus/internal/replica/client/Reads.js"
 import { type HasTail, type LogTail, readTail } from "../../../../services/consensus/internal/replica/logTail.js"
@@ -74,13 +73,13 @@ const staleRows = (backend: Backend): Effect.Effect<Retained, ActorStoreError> =
   const retain = (rows: ReadonlyRows): Effect.Effect<Retained, ActorStoreError> => {
     const tail = backend[readTail]?.()
     if (tail === undefined) return Effect.succeed(rows.retain([]))
-    return Either.isLeft(tail) ? new ActorStoreError({ detail: Sides.left(tail) }) : withTail(rows, Sides.right(tail))
+    return EffectResult.isFailure(tail) ? new ActorStoreError({ detail: tail.failure }) : withTail(rows, tail.success)
   }
   return Effect.flatten(Effect.mapError(backend.read(retain, { level: "stale", despiteRival: true }), failure))
 }
 
 const latestRows = (backend: Backend): Effect.Effect<Retained, ActorStoreError> =>
-  Effect.catchAll(
+  Effect.catch(
     backend.read((rows) => rows.retain([])),
     (error) =>
       Effect.flatMap(backend.isDiskFull ?? Effect.succeed(false), (isFull) => {
@@ -123,7 +122,7 @@ export const serviceOf = (backend: Backend, settings: Settings): ActorStoreServi
   const { propose, read } = backend
   const view = (rows: ReadonlyRows) => viewOf(rows, settings.partitions)
   const commit = (batches: ReadonlyArray<Batch<Uint8Array>>): Effect.Effect<Result, ActorStoreError> =>
-    Effect.catchAll(
+    Effect.catch(
       propose({ _tag: "Commit", batches, isFull: false }),
       (error) => error.reason === "Full" ? commitWithoutRoom(propose, batches) : Effect.fail(failure(error))
     )

@@ -2,7 +2,8 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { ActorStoreError, type ActorStoreService, type Snapshot } from "./types.js"
 
 export const maxSnapshots = 4
@@ -54,9 +55,9 @@ export const bounded = (take: ActorStoreService["snapshot"]): ActorStoreService[
             open = undefined
           })
       )
-      open = yield* Effect.onError(Scope.extend(Effect.zipRight(place, take(level)), scope), () => close)
+      open = yield* Effect.onError(Scope.provide(Effect.andThen(place, take(level)), scope), () => close)
       const snapshot = watched({ view: open.view, scan: (ranges) => open?.scan(ranges) ?? Effect.fail(snapshotEnded) })
-      yield* Effect.forkScoped(Effect.interruptible(Effect.zipRight(snapshot.idle, close)))
+      yield* Microtask.forkScoped(Effect.interruptible(Effect.andThen(snapshot.idle, close)))
       return snapshot
     })
 }

@@ -160,4 +160,4 @@ export interface ActorStoreService {
  * @since 0.3.0
  * @category tags
  */
-export class ActorStore extends Context.Tag("synod/ActorStore")<ActorStore, ActorStoreService>() {}
+export class ActorStore extends Context.Service<ActorStore, ActorStoreService>()("synod/ActorStore") {}

@@ -1,13 +1,12 @@
 /** The caller's side of a transaction: it sends all parts to the partition of the key, and decodes the result. */
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { Buffer } from "node:buffer"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Spans from "../../../../edition/Spans.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Spans from "../../../../fibers/Spans.js"
 import { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
 import {
   answerOf,
@@ -163,8 +162,8 @@ const inJob = (
     })
   )
   return first.pipe(
-    Effect.zipRight(gates),
-    Effect.zipRight(begin.key.isDerived ? counted : exchange(request, body, origin.actorKey)),
+    Effect.andThen(gates),
+    Effect.andThen(begin.key.isDerived ? counted : exchange(request, body, origin.actorKey)),
     Effect.flatMap((outcome) => Effect.map(compared(request, outcome), (outcomes) => ({ outcome, outcomes }))),
     Effect.onExit((exit) =>
       Effect.sync(() => {
@@ -203,18 +202,18 @@ export const transact = (
   withFiber((fiber): Answers => {
     const { env, env: { settings, tasks } } = node
     checkOptions(options, "ask")
-    const current = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
+    const current = Option.getOrUndefined(Context.getOption(fiber.context, CurrentOrigin))
     if (current?.isCutOff === true) return Effect.fail(cutOff())
     const origin = current?.isEnded === false ? current : undefined
     if (origin?.isOfStep === true) throw new Error(inHandler)
-    const span = settings.tracing ? Spans.realSpan(Fibers.spanOf(fiber)) : undefined
+    const span = settings.tracing ? Spans.realSpan(fiber.cache.span) : undefined
     const { caller, key: name } = options ?? {}
     const listed = encodeParts(env, given, { caller, origin: origin?.ofCalls, trace: span && Spans.toTrace(span) })
     const parts = sorted(listed)
     const flaw = flawOf(parts.map(({ part }) => part))
     const oversize = flaw === undefined ? oversizeOf(options) : Effect.fail(new Refused(flaw))
     if (oversize !== undefined || parts.length === 0) return oversize ?? Effect.succeed([])
-    const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
+    const timeout = options?.timeout === undefined ? settings.timeout : clampedMillis(options.timeout)
     const text = name === undefined ? undefined : caller === undefined ? name : keyOfCaller(caller, name)
     // all transactions of one key meet in one partition, whatever their parts are
     const home = actorKey(
@@ -255,7 +254,7 @@ export const transact = (
     const rows = parts.flatMap((part) => awaitJoinedRows(targetOf(node, part), fiber, timeout) ?? [])
     const first = rows.length === 0 ? Effect.void : Effect.all(rows, { discard: true })
     const answers = origin !== undefined ? inJob(request, body, origin, derived!, fiber, first) : first.pipe(
-      Effect.zipRight(exchange(request, body)),
+      Effect.andThen(exchange(request, body)),
       Effect.flatMap((outcome) => compared(request, outcome)),
       Effect.flatMap((outcomes) => answersOf(request, outcomes))
     )

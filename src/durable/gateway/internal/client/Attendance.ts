@@ -1,10 +1,11 @@
 /** A client's presence at one actor. It outlives its sessions, and tells each of them the latest value. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import { GatewayRefused, type Refused } from "../../../../actor/declare/internal/errors.js"
 import type { Exposed } from "../../../../actor/declare/internal/exposed.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { maxValueBytes, turnMillis } from "../rpc/group.js"
 import { Cell } from "./Cell.js"
 import type { Dialer, Session } from "./Dialer.js"
@@ -66,7 +67,7 @@ export class Attendance {
   #waits = 0
   /** Once a socket has opened, one that does not open means an outage, of which a session over HTTP may not know yet. */
   #hasHadSocket = false
-  readonly #isDue = Effect.unsafeMakeLatch()
+  readonly #isDue = new Microtask.Latch()
 
   constructor(
     private readonly dialers: Dialers,
@@ -92,7 +93,7 @@ export class Attendance {
       })
     }
     this.#json = json
-    this.#isDue.unsafeOpen()
+    this.#isDue.openUnsafe()
     return undefined
   }
 
@@ -114,7 +115,7 @@ export class Attendance {
   }
 
   /** Ends only if the client is closed, or if the arguments are wrong. The roll then has the error. */
-  readonly run: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly run: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { dialers: { isClosed, streams }, id, type } = this
     if (type.presence === undefined) return this.#show(notExposed(type, "presence"))
     if (typeof id !== "string") {
@@ -148,7 +149,7 @@ export class Attendance {
   }
 
   #attend(dialer: Dialer, session: Session): Effect.Effect<never, Setback> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { id, type } = this
       const connection = this.#connection ??= this.newConnection()
       const elapsed = yield* Durations.makeStopwatch
@@ -159,16 +160,16 @@ export class Attendance {
       const { send, updates } = session.attend!({ type: type.name, id, connection, version: ++this.#version, json })
 
       const write = this.#isDue.whenOpen(Effect.suspend(() => {
-        this.#isDue.unsafeClose()
+        this.#isDue.closeUnsafe()
         if (json === this.#json || this.#version - this.#confirmed >= maxUnconfirmed) return Effect.void
         json = this.#json
         if (json !== undefined) send(++this.#version, json)
         return Durations.sleep(turnMillis)
       }))
-      yield* Effect.forkScoped(Effect.interruptible(Effect.forever(write)))
+      yield* Microtask.forkScoped(Effect.interruptible(Microtask.forever(write)))
       let setback = lost("the stream has ended")
       yield* Stream.runForEach(
-        Stream.catchAll(updates, (cause) => Stream.execute(Effect.sync(() => setback = cause))),
+        Stream.catch(updates, (cause) => Stream.fromEffectDrain(Effect.sync(() => setback = cause))),
         (update) => Effect.sync(() => this.#read(update, session.user))
       )
 
@@ -184,7 +185,7 @@ export class Attendance {
     if (update._tag === "Own") {
       const { problem, version } = update
       this.#confirmed = version
-      this.#isDue.unsafeOpen()
+      this.#isDue.openUnsafe()
       const error = problem && errorFor(problem)
       return this.#show(error?.message === this.#error?.message ? this.#error : error)
     }
@@ -197,8 +198,8 @@ export class Attendance {
       this.#unconfirmed.delete(key)
       const decoded = this.type.presence!.decode(JSON.parse(json))
       // another release may have set a value that this one cannot read
-      if (Either.isLeft(decoded)) entries.delete(key)
-      else entries.set(key, { user, connection, value: Either.getOrThrow(decoded), isOwn })
+      if (Result.isFailure(decoded)) entries.delete(key)
+      else entries.set(key, { user, connection, value: Result.getOrThrow(decoded), isOwn })
     }
     if (update.isComplete) {
       for (const key of this.#unconfirmed) entries.delete(key)

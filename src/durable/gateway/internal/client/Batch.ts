@@ -1,6 +1,7 @@
 /** Calls to one actor that share an HTTP request. With a round trip for each, a queue could grow faster than it empties. */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import { ticksToUpload } from "./Dialer.js"
 import { type Exchange, framesIn, maxStillTicks } from "./http.js"
@@ -18,18 +19,18 @@ export class Batch {
   patience = { ticks: 0, at: 0 }
   #bytes = 0
   #callers = 0
-  readonly #calls: Array<{ json: string; answer?: Effect.Effect<string, Setback>; answered: Effect.Latch }> = []
-  readonly #abandoned = Effect.unsafeMakeLatch()
+  readonly #calls: Array<{ json: string; answer?: Effect.Effect<string, Setback>; answered: Microtask.Latch }> = []
+  readonly #abandoned = new Microtask.Latch()
 
   /** Returns the wait for the call's answer, or undefined if the batch is full or has left. */
   add(payload: Payload<"Call">): Effect.Effect<string, Setback> | undefined {
     const json = JSON.stringify(payload)
     if ((this.#bytes += bytesOf(json) + 1) > maxListBytes) return undefined
-    const call = this.#calls[this.#calls.push({ json, answered: Effect.unsafeMakeLatch() }) - 1]!
+    const call = this.#calls[this.#calls.push({ json, answered: new Microtask.Latch() }) - 1]!
     this.#callers++
     return Effect.ensuring(
       Effect.flatMap(call.answered.await, () => call.answer!),
-      Effect.sync(() => --this.#callers === 0 && call.answer === undefined && this.#abandoned.unsafeOpen())
+      Effect.sync(() => --this.#callers === 0 && call.answer === undefined && this.#abandoned.openUnsafe())
     )
   }
 
@@ -37,7 +38,7 @@ export class Batch {
   send(exchange: Exchange, now: () => number): Effect.Effect<boolean | void> {
     const answer = (id: number, result: Effect.Effect<string, Setback>) => {
       this.#calls[id]!.answer ??= result
-      this.#calls[id]!.answered.unsafeOpen()
+      this.#calls[id]!.answered.openUnsafe()
     }
     const end = (setback: Setback) => this.#calls.forEach((_, id) => answer(id, Effect.fail(setback)))
     const onText = (text: string) => {

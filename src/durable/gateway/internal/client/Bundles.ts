@@ -6,7 +6,8 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { maxBundled } from "../routes/wire.js"
 import { tickMillis, ticksToUpload } from "./Dialer.js"
 import { type Exchange, framesIn, maxStillTicks } from "./http.js"
@@ -45,7 +46,7 @@ interface Bundle {
   /** By their positions in the request. */
   readonly members: Map<number, Inbox>
   readonly bytes: number
-  readonly ended: Effect.Latch
+  readonly ended: Microtask.Latch
   /** The former members, which the gateway still serves. */
   left: number
   ticks: number
@@ -65,7 +66,7 @@ const sizeOf = ({ request }: Inbox): number => bytesOf(JSON.stringify(request)) 
 export class Bundles {
   readonly #all = new Set<Bundle>()
   readonly #waiting = new Set<Inbox>()
-  readonly #hasWaiting = Effect.unsafeMakeLatch()
+  readonly #hasWaiting = new Microtask.Latch()
   readonly #paused = new WeakSet<Inbox>()
   /** That of the latest session. */
   #exchange!: Exchange
@@ -96,12 +97,12 @@ export class Bundles {
   }
 
   /** Runs as long as the client. */
-  readonly run: Effect.Effect<void> = Effect.forever(
+  readonly run: Effect.Effect<void> = Microtask.forever(
     this.#hasWaiting.whenOpen(Effect.flatMap(Durations.sleep(gatherMillis), () => {
       const wait = this.#moves > 0 || this.#all.size >= maxBundles ? this.#movesAt - this.now() : 0
       if (wait > 0) return Durations.sleep(wait)
       const bundle = this.#gather()
-      return bundle === undefined ? Effect.void : Effect.asVoid(Effect.fork(this.#read(bundle)))
+      return bundle === undefined ? Effect.void : Effect.asVoid(Microtask.forkChild(this.#read(bundle)))
     }))
   )
 
@@ -114,7 +115,7 @@ export class Bundles {
   #join(inbox: Inbox): void {
     if (this.#setback !== undefined) return inbox.fail(this.#setback)
     this.#waiting.add(inbox)
-    this.#hasWaiting.unsafeOpen()
+    this.#hasWaiting.openUnsafe()
   }
 
   #leave(inbox: Inbox): void {
@@ -132,7 +133,7 @@ export class Bundles {
     bundle.members.forEach((inbox) => setback ? inbox.fail(setback) : this.#join(inbox))
     if (!setback) this.#moves += bundle.members.size
     bundle.members.clear()
-    bundle.ended.unsafeOpen()
+    bundle.ended.openUnsafe()
     this.onChange()
   }
 
@@ -152,12 +153,12 @@ export class Bundles {
     }
     if (this.#moves > 0) this.#movesAt = this.now() + Math.min(this.#moves, members.size) * millisPerMove
     this.#moves = 0
-    if (waiting.size === 0) this.#hasWaiting.unsafeClose()
+    if (waiting.size === 0) this.#hasWaiting.closeUnsafe()
     if (members.size === 0) return undefined
     const bundle = {
       members,
       bytes,
-      ended: Effect.unsafeMakeLatch(),
+      ended: new Microtask.Latch(),
       left: 0,
       ticks: 0,
       line: "",
@@ -199,8 +200,8 @@ export class Bundles {
           this.#end(bundle, isPoll && now() - beganAt > tickMillis / 2 ? undefined : lost("the event stream has ended"))
         }
       }),
-      Effect.raceFirst(Effect.forever(tick)),
-      Effect.raceFirst(Effect.zipRight(isPoll ? Effect.void : this.#probe(bundle), Effect.never)),
+      Effect.raceFirst(Microtask.forever(tick)),
+      Effect.raceFirst(Effect.andThen(isPoll ? Effect.void : this.#probe(bundle), Effect.never)),
       Effect.raceFirst(bundle.ended.await)
     )
   }

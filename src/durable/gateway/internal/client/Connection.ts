@@ -1,11 +1,12 @@
 /** A session on a WebSocket. `rpc/group.ts` describes its frames. */
-import type { Socket } from "@effect/platform/Socket"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
+import type { Socket } from "effect/socket/Socket"
 import type * as Stream from "effect/Stream"
-import * as RpcSockets from "../../../../edition/RpcSockets.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { marks, mismatchOf, type Payload, protocolVersion, type Reply, windowLength } from "../rpc/group.js"
+import * as RpcSockets from "../rpc/socketIo.js"
 import { type Attending, inTime, type Place, type Session, tickMillis } from "./Dialer.js"
 import { Inbox, isReply, type PresenceUpdate, type Subscription, type Update } from "./Inbox.js"
 import { isLimit, lost, type Setback } from "./setbacks.js"
@@ -44,8 +45,8 @@ export class Connection implements Session {
   #maxBytes = 0
   #state: "Opening" | "Open" | "Retired" | "Ended" = "Opening"
   #detail = "was closed"
-  readonly #opened = Effect.unsafeMakeLatch()
-  readonly #ended = Effect.unsafeMakeLatch()
+  readonly #opened = new Microtask.Latch()
+  readonly #ended = new Microtask.Latch()
   /** The requests that have left, and have not ended. */
   readonly #requests = new Map<string, Open>()
   /** The calls and watches to which the gateway has not said anything yet. */
@@ -62,13 +63,13 @@ export class Connection implements Session {
   #large: { text: string; readonly since: number; readonly heldUp: Array<string> } | undefined
   #ticksSincePing: number | undefined
   readonly #unwritten: Array<string> = []
-  readonly #hasUnwritten = Effect.unsafeMakeLatch()
+  readonly #hasUnwritten = new Microtask.Latch()
 
   constructor(private readonly sockets: Sockets, private readonly url: string) {}
 
   open(token: string | undefined): Effect.Effect<Connection, Setback> {
-    return Effect.gen(this, function*() {
-      yield* Effect.forkIn(this.#run(yield* this.sockets.make(this.url)), this.sockets.scope)
+    return Effect.gen({ self: this }, function*() {
+      yield* Microtask.forkIn(this.#run(yield* this.sockets.make(this.url)), this.sockets.scope)
       yield* this.#opened.await
       const welcome = yield* this.#ask("Hello", { token }, { version: protocolVersion })
       if (isLimit(welcome)) this.sockets.retired.forEach((one) => one.#vacate())
@@ -152,19 +153,19 @@ export class Connection implements Session {
   }
 
   #run(socket: Socket): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       this.#heardAt = this.#usedAt = this.sockets.now()
       const write = yield* RpcSockets.writerOf(socket)
       const flush = this.#hasUnwritten.whenOpen(Effect.suspend(() => {
-        this.#hasUnwritten.unsafeClose()
+        this.#hasUnwritten.closeUnsafe()
         return Effect.forEach(this.#unwritten.splice(0), (frame) => write(frame), { discard: true })
       }))
-      const read = RpcSockets.read(socket, () => this.#opened.unsafeOpen(), (data) => this.#onMessage(data))
+      const read = RpcSockets.read(socket, () => this.#opened.openUnsafe(), (data) => this.#onMessage(data))
       const why = () =>
         this.#state === "Opening" ? "did not open: the gateway is out of reach, or refuses this origin" : undefined
       const tick = Effect.map(Durations.sleep(tickMillis), () => this.#tick())
-      for (const task of [read, Effect.forever(flush), Effect.forever(tick)]) {
-        yield* Effect.forkScoped(Effect.map(Effect.exit(task), () => this.#end(why())))
+      for (const task of [read, Microtask.forever(flush), Microtask.forever(tick)]) {
+        yield* Microtask.forkScoped(Effect.map(Effect.exit(task), () => this.#end(why())))
       }
       yield* this.#ended.await
     }).pipe(Effect.ensuring(Effect.sync(() => this.#end())), Effect.scoped)
@@ -199,7 +200,7 @@ export class Connection implements Session {
   }
 
   #ask(tag: string, payload: object, more?: object, onSent?: (id: string) => void): Effect.Effect<Reply | Setback> {
-    return Effect.async<Reply | Setback>((resume) => {
+    return Microtask.callback<Reply | Setback>((resume) => {
       const id = String(this.#count++)
       this.#request(id, (result) => resume(Effect.succeed(result)), tag, payload, more)
       if (this.#requests.has(id)) {
@@ -269,7 +270,7 @@ export class Connection implements Session {
   #send(frame: object): void {
     if (this.#state !== "Ended") this.#unwritten.push(JSON.stringify(frame))
     this.#sentAt = this.sockets.now()
-    this.#hasUnwritten.unsafeOpen()
+    this.#hasUnwritten.openUnsafe()
   }
 
   #finish(id: string, result: Reply | Setback = lost(this.#fate)): void {
@@ -298,8 +299,8 @@ export class Connection implements Session {
     this.#detail = detail
     if (this.sockets.retired.delete(this)) this.sockets.report()
     if (wasOpen) this.sockets.report(this.#requests.size === 0 ? "Idle" : "Disconnected")
-    this.#opened.unsafeOpen()
-    this.#ended.unsafeOpen()
+    this.#opened.openUnsafe()
+    this.#ended.openUnsafe()
     for (const id of this.#requests.keys()) this.#finish(id)
   }
 }

@@ -3,9 +3,11 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import type { Scope } from "effect/Scope"
-import type { Stream } from "effect/Stream"
-import * as Requests from "../../../../edition/Requests.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Semaphore from "effect/Semaphore"
+import type * as EffectStream from "effect/Stream"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Requests from "../../../../fibers/Requests.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import type { PresenceUpdate, Subscription, Update } from "./Inbox.js"
 import { closed, isFull, isOtherRelease, isUnauthenticated, late, lost, type Setback } from "./setbacks.js"
@@ -22,7 +24,7 @@ export interface Place {
 
 /** A stream of presence, and the way to change its value. */
 export interface Attending {
-  readonly updates: Stream<PresenceUpdate, Setback>
+  readonly updates: EffectStream.Stream<PresenceUpdate, Setback>
   readonly send: (version: number, json: string) => void
 }
 
@@ -32,7 +34,7 @@ export interface Session {
   isOpen(): boolean
   /** Returns the JSON of the answer. */
   call(call: Payload<"Call">, place: Place): Effect.Effect<string, Setback>
-  follow(request: Subscription): Stream<Update, Setback>
+  follow(request: Subscription): EffectStream.Stream<Update, Setback>
   /** Only a socket has presence. */
   attend?(request: Payload<"Presence">): Attending
   /** Takes no more requests. Those that are open continue. */
@@ -83,9 +85,9 @@ const stayMillis = 10_000
 
 export class Dialer {
   /** Calls that have met a limit take turns. A gateway admits as many by default. */
-  readonly permits = Effect.unsafeMakeSemaphore(64)
-  readonly #identifying = Effect.unsafeMakeSemaphore(1)
-  readonly #closed = Effect.unsafeMakeLatch()
+  readonly permits = Semaphore.makeUnsafe(64)
+  readonly #identifying = Semaphore.makeUnsafe(1)
+  readonly #closed = new Microtask.Latch()
   /** Waits until the client has closed. */
   readonly closed: Effect.Effect<void> = this.#closed.await
   /** The user of the latest session. */
@@ -142,7 +144,7 @@ export class Dialer {
       credential.user = Effect.succeed(session.user)
       return session.user
     })
-    const attempt = Effect.timeoutFail(ask, { duration: 15_000, onTimeout: () => late })
+    const attempt = Effect.timeoutOrElse(ask, { duration: 15_000, orElse: () => Effect.fail(late) })
     return this.#identifying.withPermits(1)(
       Effect.suspend(() =>
         credential.user ?? Effect.tapError(attempt, (setback) =>
@@ -167,13 +169,13 @@ export class Dialer {
   #join(opening: Deferred.Deferred<Session, Setback>): Effect.Effect<Effect.Effect<Session, Setback>> {
     if (this.gateways.isClosed()) return Effect.succeed(Effect.fail(closed))
     if (this.#current?.isOpen()) return Effect.succeed(Effect.succeed(this.#current))
-    if (this.#opening !== undefined) return Effect.succeed(Deferred.await(this.#opening))
+    if (this.#opening !== undefined) return Effect.succeed(Microtask.awaitDeferred(this.#opening))
     this.#opening = opening
     if (this.#failures === 0) this.report("Connecting")
     const { scope, urls } = this.gateways
     const rounds = Math.floor(this.#failures / urls.length)
     const attempt = this.#dial(urls[this.#attempts++ % urls.length]!, rounds > 0 ? 15_000 : 5_000)
-    return Effect.zipRight(rounds > 0 ? backOff(Math.min(rounds - 1, 4)) : Effect.void, attempt).pipe(
+    return Effect.andThen(rounds > 0 ? backOff(Math.min(rounds - 1, 4)) : Effect.void, attempt).pipe(
       Effect.exit,
       Effect.flatMap((exit) => {
         this.#opening = undefined
@@ -184,9 +186,9 @@ export class Dialer {
         return Deferred.done(opening, exit)
       }),
       Effect.interruptible,
-      Effect.forkIn(scope),
+      Microtask.forkIn(scope),
       Requests.outside,
-      Effect.as(Deferred.await(opening))
+      Effect.as(Microtask.awaitDeferred(opening))
     )
   }
 
@@ -202,9 +204,11 @@ export class Dialer {
       })
     // `authenticate` may throw for an old token
     const isStale = (one: Setback) => isUnauthenticated(one) || one._tag === "Refused" && this.#failures % 8 === 0
-    return Effect.flatten(Effect.timeoutFail(
-      Effect.exit(Effect.catchAll(open(refresh), (one) => !refresh && isStale(one) ? open(true) : Effect.fail(one))),
-      { duration, onTimeout: () => lost(`the token or the answer of ${url} has not come in time`) }
-    ))
+    return Effect.flatten(
+      Effect.timeoutOrElse(
+        Effect.exit(Effect.catch(open(refresh), (one) => !refresh && isStale(one) ? open(true) : Effect.fail(one))),
+        { duration, orElse: () => Effect.fail(lost(`the token or the answer of ${url} has not come in time`)) }
+      )
+    )
   }
 }

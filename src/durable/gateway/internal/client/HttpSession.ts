@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type * as Stream from "effect/Stream"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { requestOf, versionHeader } from "../routes/wire.js"
 import { mismatchOf, outOfTurn, type Payload, protocolVersion } from "../rpc/group.js"
 import { Batch } from "./Batch.js"
@@ -89,7 +90,7 @@ export class HttpSession implements Session {
       const send = Effect.map(batch.send(this.exchange, now), (isServed) => {
         if (isServed === false) shared.singlyUntil = now() + singlyMillis
       })
-      const start = follows === undefined ? Effect.forkIn(Effect.interruptible(send), scope) : Effect.void
+      const start = follows === undefined ? Microtask.forkIn(Effect.interruptible(send), scope) : Effect.void
       const isArriving = () => now() < batch.patience.at + batch.patience.ticks * tickMillis
       answer = Effect.flatMap(start, () => (place?.onSent(batch), inTime(listed, call, isArriving)))
     }

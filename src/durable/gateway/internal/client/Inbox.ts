@@ -2,6 +2,8 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as OldStream from "../../../../old/Stream.js"
 import { type Payload, type Reply, reply } from "../rpc/group.js"
 import type { Setback } from "./setbacks.js"
 
@@ -19,7 +21,7 @@ export class Inbox<U extends Update | PresenceUpdate = Update> {
   /** The reader gets it after all updates. */
   setback: Setback | undefined
   #updates: Array<Update | PresenceUpdate> = []
-  readonly #hasNews = Effect.unsafeMakeLatch()
+  readonly #hasNews = new Microtask.Latch()
 
   /** `request` follows the events that arrive, so that it can continue the subscription on another connection. */
   constructor(public request: Subscription) {}
@@ -37,12 +39,12 @@ export class Inbox<U extends Update | PresenceUpdate = Update> {
         if (!("tag" in this.request)) this.request = { ...this.request, after: value.after + value.events.length }
       }
     }
-    this.#hasNews.unsafeOpen()
+    this.#hasNews.openUnsafe()
   }
 
   fail(setback: Setback): void {
     this.setback ??= setback
-    this.#hasNews.unsafeOpen()
+    this.#hasNews.openUnsafe()
   }
 
   /** `onTaken` gets the length of what the reader has taken. */
@@ -50,15 +52,15 @@ export class Inbox<U extends Update | PresenceUpdate = Update> {
     const take = this.#hasNews.whenOpen(Effect.suspend(() => {
       const { length, setback } = this
       if (setback === undefined) {
-        this.#hasNews.unsafeClose()
+        this.#hasNews.closeUnsafe()
         this.length = 0
         onTaken(length)
       } else if (this.#updates.length === 0) return Effect.fail(setback)
       return Effect.succeed(this.#updates.splice(0) as Array<U>) // each kind of request has its own updates
     }))
-    return Stream.unwrapScoped(Effect.as(
+    return Stream.unwrap(Effect.as(
       Effect.acquireRelease(Effect.sync(onStart), () => Effect.sync(onEnd)),
-      Stream.mapConcat(Stream.repeatEffect(take), (updates) => updates)
+      OldStream.mapConcat(Stream.fromEffectRepeat(take), (updates) => updates)
     ))
   }
 }

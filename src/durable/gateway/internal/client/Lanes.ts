@@ -3,6 +3,7 @@
  * earlier, and names its predecessor, for whose outcome the gateway then waits. So a burst takes one round trip.
  */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../fibers/Microtask.js"
 
 /** An attempt that a gateway has, and behind which it can queue another call. */
 export interface Sent {
@@ -47,8 +48,8 @@ export const mayLeave = (turn: Turn): boolean => isFirst(turn) || predecessorOf(
 export const waitUntil = (turn: Turn, test: (turn: Turn) => boolean): Effect.Effect<void> =>
   Effect.suspend(() => {
     if (test(turn)) return Effect.void
-    const latch = Effect.unsafeMakeLatch()
-    turn.wake = () => test(turn) && latch.unsafeOpen()
+    const latch = new Microtask.Latch()
+    turn.wake = () => test(turn) && latch.openUnsafe()
     return latch.await
   })
 

@@ -1,4 +1,5 @@
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { backOff, type Dialer } from "./Dialer.js"
 import { HttpSession } from "./HttpSession.js"
 
@@ -13,9 +14,9 @@ export class NewReaders {
 
   /** Returns the function to call when the reader has begun or ended. */
   add(type: string, id: string): () => void {
-    const latch = Effect.unsafeMakeLatch()
+    const latch = new Microtask.Latch()
     const release = (): void => {
-      if (this.readers.delete(reader)) latch.unsafeOpen()
+      if (this.readers.delete(reader)) latch.openUnsafe()
     }
     const reader = { type, id, wait: latch.await, release }
     this.readers.add(reader)
@@ -29,7 +30,7 @@ export class NewReaders {
     const patience: Effect.Effect<void> = Effect.matchEffect(dialer.session, {
       onSuccess: (session) =>
         Effect.sleep(Math.min(timeout / 2, session instanceof HttpSession ? httpMillis : socketMillis)),
-      onFailure: (setback) => Effect.zipRight(backOff(0, setback), patience)
+      onFailure: (setback) => Effect.andThen(backOff(0, setback), patience)
     })
     return Effect.map(
       Effect.timeoutOption(Effect.raceFirst(Effect.forEach(own, (one) => one.wait), patience), timeout * 0.9),

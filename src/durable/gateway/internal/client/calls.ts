@@ -7,8 +7,7 @@
  */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Clocks from "../../../../edition/Clocks.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import { backOff, type Credential, type Dialer, type Session } from "./Dialer.js"
 import { isFirst, type Lanes, mayLeave, predecessorOf, type Turn, waitUntil, wakeOthers } from "./Lanes.js"
@@ -61,8 +60,8 @@ const shareOf = (left: number): number =>
 
 /** The monotonic clock stands still while a laptop sleeps, and the time of day can be set back. */
 const ageOn = (clock: Clock.Clock): () => number => {
-  const [elapsed, begin] = [Durations.stopwatch(clock), Clocks.timeOfDay(clock)]
-  return () => Math.ceil(Math.max(elapsed(), Clocks.timeOfDay(clock) - begin))
+  const [elapsed, begin] = [Durations.stopwatch(clock), clock.currentTimeMillisUnsafe()]
+  return () => Math.ceil(Math.max(elapsed(), clock.currentTimeMillisUnsafe() - begin))
 }
 
 class Attempts {
@@ -98,7 +97,7 @@ class Attempts {
   run(): Effect.Effect<string, unknown> {
     const { ready, timeout } = this.given
     if (this.#turn.lane.length > maxQueued) return this.#recover(0, crowded, false)
-    const start = this.#user === undefined ? Effect.zipRight(this.#bind(), ready) : ready
+    const start = this.#user === undefined ? Effect.andThen(this.#bind(), ready) : ready
     const end = Effect.map(Effect.timeoutOption(this.dialer.closed, timeout), ({ _tag }) =>
       Effect.suspend(() => {
         if (_tag === "Some") this.#last = closed
@@ -106,7 +105,7 @@ class Attempts {
       }))
     return Effect.flatMap(
       Effect.raceFirst(
-        Effect.interruptible(Effect.exit(Effect.zipRight(start, this.#attempt(0)))),
+        Effect.interruptible(Effect.exit(Effect.andThen(start, this.#attempt(0)))),
         Effect.interruptible(end)
       ),
       (verdict): Effect.Effect<string, unknown> => verdict
@@ -148,13 +147,13 @@ class Attempts {
       onFailure: (setback) => {
         this.#credential ??= dialer.credential
         this.#last = setback
-        return isPassing(setback) ? Effect.zipRight(backOff(0, setback), this.#bind()) : this.#giveUp("Stopped")
+        return isPassing(setback) ? Effect.andThen(backOff(0, setback), this.#bind()) : this.#giveUp("Stopped")
       }
     })
   }
 
   #attempt(failures: number): Effect.Effect<string, unknown> {
-    return Effect.matchEffect(Effect.zipRight(waitUntil(this.#turn, mayLeave), this.dialer.session), {
+    return Effect.matchEffect(Effect.andThen(waitUntil(this.#turn, mayLeave), this.dialer.session), {
       // the dialer has its own pauses
       onFailure: (setback) => this.#recover(0, setback, isPassing(setback)),
       onSuccess: (session) =>

@@ -1,19 +1,19 @@
 /** Puts a client together from its options. */
-import * as Socket from "@effect/platform/Socket"
 import * as Cause from "effect/Cause"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { isPromiseLike } from "effect/Predicate"
 import type { Scope } from "effect/Scope"
+import * as Socket from "effect/socket/Socket"
 import * as Stream from "effect/Stream"
 import type { Exposed } from "../../../../actor/declare/internal/exposed.js"
 import { generatedKey } from "../../../../actor/declare/internal/generatedKeys.js"
 import type { Tagged } from "../../../../actor/declare/internal/messages.js"
 import { isExposed } from "../../../../core/internal/exposure.js"
-import * as Callers from "../../../../edition/Callers.js"
-import * as Requests from "../../../../edition/Requests.js"
-import { sliding } from "../../../../edition/Streams.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Requests from "../../../../fibers/Requests.js"
+import { sliding } from "../../../../fibers/Streams.js"
+import * as Durations from "../../../../time/Durations.js"
 import { Attendance } from "./Attendance.js"
 import { Bundles } from "./Bundles.js"
 import { call } from "./calls.js"
@@ -95,7 +95,7 @@ const makeDialers = (options: Options, world: World, status: Cell<Status>) =>
     const calls = options.fetch === undefined && socket !== undefined ? streams : new Dialer(gateways, openHttp)
     const ofPresence: Sockets = { ...shared, report: () => {}, retired: new Set() }
     const sockets = socket && new Dialer(gateways, (url, token) => new Connection(ofPresence, url).open(token))
-    yield* Requests.outside(Effect.forkIn(Effect.interruptible(bundles.run), scope))
+    yield* Requests.outside(Microtask.forkIn(Effect.interruptible(bundles.run), scope))
     yield* Effect.addFinalizer(() => {
       isClosed = true
       bundles.close(closed)
@@ -116,7 +116,7 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
       Effect.suspend(() => {
         checkOptions("a call", own, ["key", "timeout"])
         return Effect.flatMap(orFail(encode(type, id, message)), ({ answer, declared, isView, request }) => {
-          const timeout = Duration.toMillis(own.timeout ?? options.timeout ?? 30_000)
+          const timeout = clampedMillis(own.timeout ?? options.timeout ?? 30_000)
           const json = call(calls, lanes, {
             request: isView ? request : { ...request, isTell, key: own.key ?? newKey() },
             isNewKey: !isView && own.key === undefined,
@@ -125,7 +125,7 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
             declared,
             ready: isView ? Effect.void : newReaders.wait(type.name, id, timeout, streams)
           })
-          return Effect.flatMap(Callers.returning(json), (text) => isTell ? Effect.void : answer(text))
+          return Effect.flatMap(json, (text) => isTell ? Effect.void : answer(text))
         })
       })
 

@@ -1,6 +1,7 @@
 /** Chooses between a WebSocket and plain HTTP. Many proxies refuse an upgrade, and some leave it unanswered. */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { idleMillis, type Sockets } from "./Connection.js"
 import type { Session } from "./Dialer.js"
 import type { HttpSession } from "./HttpSession.js"
@@ -25,19 +26,19 @@ export const withFallback = (
 ): Open<Session> => {
   let [shortUntil, httpUntil] = [0, 0]
   const race: Open<Session> = (url, token) => {
-    const [failed, isShort] = [Effect.unsafeMakeLatch(), sockets.now() < shortUntil]
+    const [failed, isShort] = [new Microtask.Latch(), sockets.now() < shortUntil]
     let detail = ""
     const socket = Effect.matchEffect(openSocket(url, token), {
       onSuccess: (session) => Effect.sync(() => (shortUntil = 0, session)),
       onFailure: (setback) => {
         if (setback._tag !== "Lost" && setback._tag !== "Unsent") return Effect.fail(setback)
         detail = setback.detail
-        return Effect.zipRight(failed.open, Effect.never)
+        return Effect.andThen(failed.open, Effect.never)
       }
     })
     const http = Effect.timeoutOption(failed.await, isShort ? shortLeadMillis : longLeadMillis).pipe(
       Effect.flatMap(() => openHttp(url, token)),
-      Effect.catchAllDefect((error) => Effect.fail(lost(String(error)))),
+      Effect.catchDefect((error) => Effect.fail(lost(String(error)))),
       Effect.matchEffect({
         onSuccess: (session) => {
           if (!isShort && detail === "") shortUntil = sockets.now() + shortLeadsMillis
@@ -77,5 +78,5 @@ export const likeSocket = ({ report, scope }: Sockets, session: HttpSession): Ef
     return session.isOpen() ? watch : Effect.void
   })
   session.onRetire = () => report(session.isUsed ? "Disconnected" : "Idle")
-  return Effect.as(Effect.forkIn(watch, scope), session)
+  return Effect.as(Microtask.forkIn(watch, scope), session)
 }

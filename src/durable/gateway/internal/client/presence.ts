@@ -4,7 +4,8 @@ import { constVoid } from "effect/Function"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { GatewayRefused } from "../../../../actor/declare/internal/errors.js"
-import { sliding } from "../../../../edition/Streams.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { sliding } from "../../../../fibers/Streams.js"
 import { type Attendance, nobody, type Roll } from "./Attendance.js"
 import { Cell } from "./Cell.js"
 import type { Presence, PresenceSnapshot, PresenceStore } from "./types.js"
@@ -16,7 +17,7 @@ export const presenceOf = (attendance: Attendance): Effect.Effect<Presence<unkno
     const isOver = new Cell(false)
     const end = Effect.sync(() => isOver.set(true))
     yield* Effect.addFinalizer(() => end)
-    yield* Effect.forkScoped(Effect.interruptible(Effect.zipRight(attendance.run, end)))
+    yield* Microtask.forkScoped(Effect.interruptible(Effect.andThen(attendance.run, end)))
 
     const rolls = sliding<Roll>(1, (push, finish) => {
       push(roll.getSnapshot())

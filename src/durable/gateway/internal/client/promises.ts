@@ -1,10 +1,10 @@
 /** The client for code without Effect. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import { constVoid } from "effect/Function"
 import { isPromiseLike } from "effect/Predicate"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Exposed } from "../../../../actor/declare/internal/exposed.js"
@@ -24,7 +24,7 @@ const maxKept = 1_000
 
 export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): PromiseClient => {
   const scope = Effect.runSync(Scope.make())
-  const client = valueOf(Effect.runSyncExit(Scope.extend(make, scope)))
+  const client = valueOf(Effect.runSyncExit(Scope.provide(make, scope)))
   const subscriptions = new Set<() => void>()
   const openStores = new Set<(error: unknown) => void>()
 
@@ -94,7 +94,7 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
       }
     },
     watch: (type, id, view) => {
-      const key = Either.getOrElse(Either.map(encode(type, id, view), ({ request }) => JSON.stringify(request)), String)
+      const key = Result.getOrElse(Result.map(encode(type, id, view), ({ request }) => JSON.stringify(request)), String)
       return cached(type, key, () => storeOf(type, id, view))
     },
     presence: (type, id) =>

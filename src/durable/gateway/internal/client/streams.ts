@@ -1,10 +1,11 @@
 /** Streams that outlive their sessions. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import type { Json } from "../../../../actor/declare/internal/json.js"
-import * as Callers from "../../../../edition/Callers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
+import * as OldStream from "../../../../old/Stream.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import type { Dialer, Session } from "./Dialer.js"
 import type { Update } from "./Inbox.js"
@@ -69,8 +70,8 @@ export const events = (
       onPosition()
       return Effect.succeed(update.events.flatMap((json, i) => {
         const read = decode(codec, "Event", json)
-        if (skipsUnknown && Either.isLeft(read) && !hasKnownKind(codec, JSON.parse(json))) return []
-        return [Either.map(read, (event) => ({ number: update.after + i + 1, event }))]
+        if (skipsUnknown && Result.isFailure(read) && !hasKnownKind(codec, JSON.parse(json))) return []
+        return [Result.map(read, (event) => ({ number: update.after + i + 1, event }))]
       }))
     }
   }).pipe(Stream.mapEffect(orFail))
@@ -89,7 +90,7 @@ export const watch = (
   let isIncremental = apply !== undefined
   const advance = (update: Update & { readonly _tag: "Events" }) => {
     if (apply === undefined || last === undefined || update.after !== position) return undefined
-    const known = Either.getOrUndefined(Either.all(update.events.map((json) => decode(codec!, "Event", json))))
+    const known = Result.getOrUndefined(Result.all(update.events.map((json) => decode(codec!, "Event", json))))
     // more such events will follow, so the gateway computes all further views
     if (known === undefined) return void (isIncremental = false)
     position += known.length
@@ -98,14 +99,17 @@ export const watch = (
   }
   const giveUpApply = (error: unknown) => {
     isIncremental = false
-    return Effect.as(Effect.logWarning(`apply of ${request.tag} has thrown, so it gets whole views`, error), undefined)
+    return Effect.as(
+      ObservedLog.warning(`apply of ${request.tag} has thrown, so it gets whole views`, error),
+      undefined
+    )
   }
   return follow(dialer, {
     request: () => ({ ...request, isIncremental }),
     declared,
     retries,
     read: (update) => {
-      if (update._tag === "Events") return Effect.catchAllDefect(Effect.sync(() => advance(update)), giveUpApply)
+      if (update._tag === "Events") return Effect.catchDefect(Effect.sync(() => advance(update)), giveUpApply)
       const { json } = update
       position = update.number
       return json === last?.json
@@ -132,13 +136,13 @@ export const snapshots = (
       failures = 0
       return { view }
     }),
-    Stream.catchAll((error): Stream.Stream<Snapshot, unknown> => {
+    Stream.catch((error): Stream.Stream<Snapshot, unknown> => {
       failures = isPassing(Object(error)) ? 1 : failures + 1
       return isClosed() ? Stream.fail(error) : Stream.succeed({ error })
     })
   )
   const pause = Effect.suspend(() => failures === 0 ? Effect.void : dialer.pause(failures + 2, undefined, 30_000))
-  return Stream.flatMap(Stream.repeatEffect(pause), () => round)
+  return OldStream.flatMap(Stream.fromEffectRepeat(pause), () => round)
 }
 
 const follow = <A>(dialer: Dialer, reader: Reader<A>): Stream.Stream<A, unknown> => {
@@ -160,21 +164,21 @@ const follow = <A>(dialer: Dialer, reader: Reader<A>): Stream.Stream<A, unknown>
   }
   const subscribe = (session: Session, elapsed: () => number) =>
     session.follow(reader.request()).pipe(
-      Stream.catchAll((setback) => Stream.execute(recover(session, setback, elapsed()))),
+      Stream.catch((setback) => Stream.fromEffectDrain(recover(session, setback, elapsed()))),
       Stream.mapEffect((update) => {
         otherReleases = unsupported = waits = 0
         isNew = false
         return reader.read(update)
       }),
       Stream.takeWhile((values) => values !== undefined),
-      Stream.mapConcat((values) => values ?? [])
+      OldStream.mapConcat((values) => values ?? [])
     )
-  const connect: Effect.Effect<Session, unknown> = Effect.catchAll(
+  const connect: Effect.Effect<Session, unknown> = Effect.catch(
     dialer.session,
-    (setback) => mayWait(setback) ? Effect.zipRight(dialer.pause(0, setback), connect) : fail(setback)
+    (setback) => mayWait(setback) ? Effect.andThen(dialer.pause(0, setback), connect) : fail(setback)
   )
-  return Callers.returningStream(Stream.flatMap(
-    Stream.repeatEffect(Effect.zip(connect, Durations.makeStopwatch)),
+  return OldStream.flatMap(
+    Stream.fromEffectRepeat(Effect.zip(connect, Durations.makeStopwatch)),
     ([session, elapsed]) => subscribe(session, elapsed)
-  ))
+  )
 }

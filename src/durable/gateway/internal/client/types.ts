@@ -32,7 +32,7 @@ export interface Options {
   /** Allows a token with `http://` beyond loopback, through a proxy or in a mesh that encrypts. */
   readonly insecurePlainHttp?: boolean | undefined
   /** The time for a call with all its attempts. Defaults to 30 seconds. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /** Defaults to the global class. Without one, or if a socket does not open, the client uses plain HTTP. */
   readonly WebSocket?: (new(url: string) => object) | undefined
   /** If it is given, calls use it instead of a socket. Without any `WebSocket` they use the global one. */
@@ -49,7 +49,7 @@ export interface CallOptions {
   /** The actor executes one message of this user with this key. By default each call draws its own. */
   readonly key?: string | undefined
   /** Defaults to the `timeout` of the client. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
 }
 
 /**

@@ -1,11 +1,11 @@
 /** Converts between the values of an exposed type and the JSON texts that travel. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { GatewayRefused } from "../../../../actor/declare/internal/errors.js"
 import type { Exposed } from "../../../../actor/declare/internal/exposed.js"
 import type { Json } from "../../../../actor/declare/internal/json.js"
 import type { Tagged } from "../../../../actor/declare/internal/messages.js"
-import { literalsOf } from "../../../../edition/Discriminants.js"
+import { literalsOf } from "../routes/discriminants.js"
 import { ClientOutdated } from "./setbacks.js"
 
 export interface Encoded {
@@ -21,19 +21,19 @@ export const notExposed = ({ name }: Exposed, what: string) =>
   new GatewayRefused({ reason: "NotExposed", detail: `${name} does not expose ${what}` })
 
 /** It refuses what a gateway would refuse. */
-export const encode = (type: Exposed, id: string, message: Tagged): Either.Either<Encoded, GatewayRefused> => {
+export const encode = (type: Exposed, id: string, message: Tagged): Result.Result<Encoded, GatewayRefused> => {
   if (type.messages === undefined) throw new TypeError("a client takes the result of DurableActor.expose")
   const codecs = type.messages.get(message._tag)
-  if (codecs === undefined) return Either.left(notExposed(type, message._tag))
+  if (codecs === undefined) return Result.fail(notExposed(type, message._tag))
   const { apply, failure, isView, success, tag } = codecs
-  const invalid = (detail: string) => Either.left(new GatewayRefused({ reason: "Invalid", detail }))
+  const invalid = (detail: string) => Result.fail(new GatewayRefused({ reason: "Invalid", detail }))
   if (typeof id !== "string") return invalid(`the id of ${type.name} must be a string, got ${typeof id}`)
   try {
-    return Either.right({
+    return Result.succeed({
       request: { type: type.name, id, tag, json: codecs.message.encode(message) },
       isView,
       answer: (json) => orFail(decode(success, "Answer", json)),
-      declared: (json) => Either.merge(decode(failure, "Failure", json)),
+      declared: (json) => Result.merge(decode(failure, "Failure", json)),
       apply: apply && ((view, event) => apply(view, event, message))
     })
   } catch (error) {
@@ -42,10 +42,10 @@ export const encode = (type: Exposed, id: string, message: Tagged): Either.Eithe
 }
 
 export const decode = (codec: Json, reason: ClientOutdated["reason"], json: string) =>
-  Either.mapLeft(codec.decode(JSON.parse(json)), () => new ClientOutdated({ reason, json }))
+  Result.mapError(codec.decode(JSON.parse(json)), () => new ClientOutdated({ reason, json }))
 
-export const orFail = <A, E>(result: Either.Either<A, E>): Effect.Effect<A, E> =>
-  Either.getOrElse(Either.map(result, (value) => Effect.succeed(value)), (error) => Effect.fail(error))
+export const orFail = <A, E>(result: Result.Result<A, E>): Effect.Effect<A, E> =>
+  Result.getOrElse(Result.map(result, (value) => Effect.succeed(value)), (error) => Effect.fail(error))
 
 /**
  * The kind of an event is its `_tag`, or else a literal that tells the members apart. In doubt it counts as known. A

@@ -1,9 +1,9 @@
 /** The one subscription of a gateway to an actor. Its readers only have a position, so a slow one holds nobody back. */
 import * as Effect from "effect/Effect"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import * as Callers from "../../../../edition/Callers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import * as Durations from "../../../../time/Durations.js"
 import { call, type Target, type Viewed } from "../../../actors/internal/calls/calls.js"
 import { type EventsLost, Refused, StepFailed, textOf } from "../../../actors/internal/errors.js"
 import { isSameRevision } from "../../../actors/internal/events/Subscribers.js"
@@ -78,9 +78,9 @@ export class Feed {
     this.views = new SharedReads(fork)
     this.pages = new SharedReads(fork)
     fork(
-      Effect.forever(Effect.suspend(() => this.poll())).pipe(
-        Effect.catchAllDefect((error) => Effect.fail(new Refused({ reason: "Unsupported", detail: textOf(error) }))),
-        Effect.catchAll((problem) => Effect.sync(() => this.end(problem)))
+      Microtask.forever(Effect.suspend(() => this.poll())).pipe(
+        Effect.catchDefect((error) => Effect.fail(new Refused({ reason: "Unsupported", detail: textOf(error) }))),
+        Effect.catch((problem) => Effect.sync(() => this.end(problem)))
       )
     )
   }
@@ -112,7 +112,7 @@ export class Feed {
   /** Returns a wait that ends when the feed has moved on from where it is now. */
   private movement(): Effect.Effect<void, Refused> {
     const { waiting } = this
-    return Callers.callback((resume) => {
+    return Microtask.callback((resume) => {
       if (this.problem !== undefined) return resume(Effect.fail(this.problem))
       if (waiting !== this.waiting) return resume(Effect.void)
       waiting.add(resume)
@@ -123,7 +123,7 @@ export class Feed {
   /** Waits until the actor has changed. */
   changeOf(revision: Revision | undefined): Effect.Effect<void, Refused> {
     return Effect.suspend(() =>
-      this.revision === revision ? Effect.zipRight(this.movement(), this.changeOf(revision)) : Effect.void
+      this.revision === revision ? Effect.andThen(this.movement(), this.changeOf(revision)) : Effect.void
     )
   }
 
@@ -147,7 +147,7 @@ export class Feed {
         })
     )
     // a poll without a position loses nothing
-    return Effect.catchAll(
+    return Effect.catch(
       follow,
       (error) =>
         error._tag === "Refused" && error.reason === "Unreachable"
@@ -187,7 +187,7 @@ export class Feed {
       (value, i) => Effect.flatMap(eventOf(target, value, after + i + 1, false), (event) => add(event, after + i + 1)),
       { discard: true }
     ).pipe(
-      Effect.catchAll((error) => {
+      Effect.catch((error) => {
         if (events.length + skipped > 0) return Effect.void
         if (error.reason !== "Unsupported") return Effect.fail(error)
         const stored = unknownJsonOf(target, values[0]!)
@@ -266,8 +266,8 @@ export class Feed {
         return { view: { _tag: "View", number, json }, hash: hashed(json), revision }
       })
     })
-    return Effect.catchAll(
-      Effect.zipRight(this.changeOf(undefined), this.views.get(watched.key, read)),
+    return Effect.catch(
+      Effect.andThen(this.changeOf(undefined), this.views.get(watched.key, read)),
       (error) =>
         error._tag === "Refused" && passing.includes(error.reason) && this.problem === undefined
           ? Effect.flatMap(Durations.sleep(retryMillis), () => this.snapshot(watched))

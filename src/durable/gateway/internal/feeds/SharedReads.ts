@@ -3,8 +3,8 @@
  * Equal reads run one after the other, with a pause between them. Only a few reads run at once, so the actor has time for others.
  */
 import * as Effect from "effect/Effect"
-import * as Callers from "../../../../edition/Callers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 
 const pauseMillis = 25
 
@@ -27,7 +27,7 @@ export class SharedReads<A, E> {
   constructor(private readonly fork: Fork, private readonly maxRunning = 4) {}
 
   get(key: string, effect: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return Callers.callback((resume) => {
+    return Microtask.callback((resume) => {
       if (this.failure !== undefined) return resume(this.failure)
       const read = this.waiting.get(key) ?? { effect, readers: new Set() }
       read.readers.add(resume)
@@ -52,7 +52,7 @@ export class SharedReads<A, E> {
   private schedule(): void {
     if (this.isDue || this.waiting.size === 0) return
     this.isDue = true
-    this.fork(Effect.map(Effect.yieldNow(), () => {
+    this.fork(Effect.map(Microtask.yieldNow, () => {
       this.isDue = false
       for (const [key, read] of this.waiting) {
         if (this.running.size >= this.maxRunning) break
@@ -65,7 +65,7 @@ export class SharedReads<A, E> {
     this.waiting.delete(key)
     this.running.add(read)
     this.busy.add(key)
-    this.fork(Effect.gen(this, function*() {
+    this.fork(Effect.gen({ self: this }, function*() {
       const exit = yield* Effect.exit(read.effect)
       this.running.delete(read)
       for (const resume of read.readers) resume(exit)

@@ -4,8 +4,8 @@
  */
 import * as Effect from "effect/Effect"
 import { type AnyFiber, fork, type References } from "../../../../actor/internal/fiber.js"
-import * as AsyncContext from "../../../../edition/AsyncContext.js"
-import * as Fibers from "../../../../edition/Fibers.js"
+import * as AsyncContext from "../../../../fibers/AsyncContext.js"
+import { interrupt } from "../../../../fibers/resumption.js"
 import type { Update } from "../feeds/types.js"
 import type { Follower } from "../server/Follower.js"
 import type { Failure } from "../server/types.js"
@@ -67,7 +67,7 @@ export class Pump implements Writer {
     writers.delete(this)
     if (starved.includes(this)) starved.splice(starved.indexOf(this), 1)
     this.follower.feed.unlisten(this.wake)
-    this.fibers?.forEach(Fibers.interrupt)
+    this.fibers?.forEach(interrupt)
     this.sink.onEnd(failure)
   }
 

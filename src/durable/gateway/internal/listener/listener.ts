@@ -1,16 +1,16 @@
 /** Runs the app of a gateway for `node:http`, with one fiber for each request. */
-import { HttpServerRequest } from "@effect/platform/HttpServerRequest"
-import * as Response from "@effect/platform/HttpServerResponse"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { HttpServerRequest } from "effect/http/HttpServerRequest"
+import * as Response from "effect/http/HttpServerResponse"
 import * as Scope from "effect/Scope"
 import type { EventEmitter } from "node:events"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Duplex } from "node:stream"
 import { type AnyFiber, closeEmpty, forkerOf, interruptAll, makeScope } from "../../../../actor/internal/fiber.js"
-import type { App } from "../../../../edition/Endpoints.js"
-import * as Fibers from "../../../../edition/Fibers.js"
+import type { App } from "../../../../cluster/http/Endpoints.js"
+import { interrupt } from "../../../../fibers/resumption.js"
 import { appOf, type Parts } from "../app.js"
 import { requestOf } from "../routes/NodeRequest.js"
 import { refuse } from "../routes/routes.js"
@@ -23,7 +23,7 @@ import { urlBelow } from "./paths.js"
 const stopped: Failure = { _tag: "Refused", reason: "Unreachable", detail: "the gateway has stopped" }
 
 export const listenerOf = Effect.fnUntraced(function*(parts: Parts, prefix: string) {
-  const fork = forkerOf(yield* Effect.getFiberRefs)
+  const fork = forkerOf(yield* Effect.context<never>())
   const running = new Set<AnyFiber>()
   const upgradesByServer = new Map<unknown, Set<AnyFiber>>()
   const notFound = Effect.succeed(Response.text(`the gateway serves only paths below ${prefix}/`, { status: 404 }))
@@ -39,7 +39,7 @@ export const listenerOf = Effect.fnUntraced(function*(parts: Parts, prefix: stri
     const url = urlBelow(prefix, incoming)
     const request = requestOf(incoming, outgoing, { url: url ?? "" })
     const fiber = fork(respond(url === undefined ? notFound : app, request, outgoing, parts.server.failures))
-    outgoing.on("close", () => outgoing.writableEnded || Fibers.interrupt(fiber))
+    outgoing.on("close", () => outgoing.writableEnded || interrupt(fiber))
     track(running, fiber)
     return fiber
   }
@@ -100,7 +100,7 @@ const track = (fibers: Set<AnyFiber>, fiber: AnyFiber): void => {
 const respond = (app: App, request: HttpServerRequest, outgoing: ServerResponse, failures: Failures) => {
   const scope = makeScope()
   const written = Effect.flatMap(app, (response) => write(outgoing, response))
-  const served = Effect.mapInputContext(
+  const served = Effect.updateContext(
     written,
     (own: Context.Context<never>) => Context.add(Context.add(own, Scope.Scope, scope), HttpServerRequest, request)
   )
@@ -108,8 +108,8 @@ const respond = (app: App, request: HttpServerRequest, outgoing: ServerResponse,
     const close = closeEmpty(scope, exit) ? Effect.void : Scope.close(scope, exit)
     if (exit._tag === "Success") return close
     if (!outgoing.writableEnded) outgoing.destroy()
-    return Cause.isInterruptedOnly(exit.cause)
+    return Cause.hasInterruptsOnly(exit.cause)
       ? close
-      : Effect.zipRight(Effect.ignore(failures.broken(Cause.squash(exit.cause))), close)
+      : Effect.andThen(Effect.ignore(failures.broken(Cause.squash(exit.cause))), close)
   })
 }

@@ -1,10 +1,11 @@
 /** Writes the gateway's responses to `node:http`. */
-import type { HttpServerResponse } from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
+import type { HttpServerResponse } from "effect/http/HttpServerResponse"
 import * as Stream from "effect/Stream"
 import { type IncomingMessage, ServerResponse } from "node:http"
 import type { Socket } from "node:net"
+import * as Microtask from "../../../../fibers/Microtask.js"
 
 export const write = (
   outgoing: ServerResponse,
@@ -18,10 +19,10 @@ export const write = (
     return Effect.void
   }
   // the middleware `compression` ignores the callback of a write
-  const drained = Effect.unsafeMakeLatch()
-  outgoing.on("drain", () => drained.unsafeOpen())
+  const drained = new Microtask.Latch()
+  outgoing.on("drain", () => drained.openUnsafe())
   const written = Stream.runForEach(body.stream, (bytes) => {
-    drained.unsafeClose()
+    drained.closeUnsafe()
     return outgoing.write(bytes) ? Effect.void : drained.await
   })
   return Effect.map(written, () => void outgoing.end())

@@ -1,7 +1,7 @@
 /** A gateway's exchange with the owner of one actor. Each poll carries its own group, and brings those of the other gateways. */
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import { exchange, type Target } from "../../../actors/internal/calls/calls.js"
 import { keyOf } from "../../../actors/internal/presence/Crowd.js"
 import { pollMillis } from "../../../actors/internal/presence/Roster.js"

@@ -3,7 +3,8 @@
  * each seat, joins them with the entries of other gateways, and tells the seats and the owner. So all that comes faster is merged.
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Target } from "../../../actors/internal/calls/calls.js"
 import { Crowd, maxEntries, maxEntriesOfUser } from "../../../actors/internal/presence/Crowd.js"
 import type { PresenceEntry } from "../../../actors/internal/rows/records.js"
@@ -26,7 +27,7 @@ export class Room {
   readonly seats = new Set<Seat>()
   readonly now: () => number
   private readonly others: Others
-  private readonly isDue = Effect.unsafeMakeLatch()
+  private readonly isDue = new Microtask.Latch()
   private listing: Listing | undefined = undefined
 
   constructor(target: Target, sender: Sender) {
@@ -35,11 +36,11 @@ export class Room {
   }
 
   /** Takes turns until the room has been empty for one of them. */
-  readonly run: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly run: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     let wasEmpty = false
     while (!wasEmpty || this.seats.size > 0) {
       yield* this.isDue.await
-      this.isDue.unsafeClose()
+      this.isDue.closeUnsafe()
       wasEmpty = this.seats.size === 0
       if (wasEmpty) this.others.leave()
       else this.turn()
@@ -48,7 +49,7 @@ export class Room {
   })
 
   wake(): void {
-    this.isDue.unsafeOpen()
+    this.isDue.openUnsafe()
   }
 
   /** Each answer of the owner causes a turn. Without answers, entries must still expire. */

@@ -3,7 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { Json } from "../../../../actor/declare/internal/json.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import { type Target, targetOf } from "../../../actors/internal/calls/calls.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { keyOf } from "../../../actors/internal/presence/Crowd.js"
@@ -73,7 +73,9 @@ export class Rooms {
     tasks.run(room.run, (exit) => {
       this.all.delete(target.key)
       room.end(stopped)
-      if (exit._tag === "Failure" && Cause.isDie(exit.cause)) tasks.warn("presence", "presence has failed", exit.cause)
+      if (exit._tag === "Failure" && Cause.hasDies(exit.cause)) {
+        tasks.warn("presence", "presence has failed", exit.cause)
+      }
     })
     return room
   }

@@ -1,10 +1,9 @@
 /** One client at an actor: its entry, if it has set a value, and what it has been sent. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { Buffer } from "node:buffer"
 import type { Json } from "../../../../actor/declare/internal/json.js"
 import { parseJson } from "../../../../cluster/http/json.js"
-import * as Sides from "../../../../edition/Sides.js"
 import type { PresenceEntry } from "../../../actors/internal/rows/records.js"
 import type { Reader } from "../feeds/readers.js"
 import type { Own, Update } from "../feeds/types.js"
@@ -79,12 +78,12 @@ export class Seat implements Followed, Reader<Failure> {
     const { codec, identity, offered, version } = this
     if (offered === undefined) return
     this.offered = undefined
-    const encoded = Either.flatMap(
-      Either.flatMap(parseJson(offered), codec.decode),
-      (value) => Either.try({ try: () => codec.encode(value), catch: () => "it cannot be encoded again" })
+    const encoded = Result.flatMap(
+      Result.flatMap(parseJson(offered), codec.decode),
+      (value) => Result.try({ try: () => codec.encode(value), catch: () => "it cannot be encoded again" })
     )
-    if (Either.isLeft(encoded)) return this.end(refusal("Invalid", `presence: ${Sides.left(encoded)}`))
-    const json = Either.getOrThrow(encoded)
+    if (Result.isFailure(encoded)) return this.end(refusal("Invalid", `presence: ${encoded.failure}`))
+    const json = Result.getOrThrow(encoded)
     if (Buffer.byteLength(json) > maxValueBytes) return this.end(tooLarge)
     this.entry = { ...identity, version, json }
   }

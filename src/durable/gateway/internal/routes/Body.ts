@@ -2,14 +2,15 @@
  * The body of one request. It is read once, when `authenticate` or the route first needs it, so the same limits hold for
  * both: a size, a minimal speed, and the room of the whole gateway.
  */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Buffer, isUtf8 } from "node:buffer"
 import { Readable } from "node:stream"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { type Holder, requestBytes, tooMuch } from "../links/Holdings.js"
 import { overLimit, refusal } from "../server/failures.js"
 import type { Gateway } from "../server/Server.js"
@@ -47,7 +48,7 @@ export class Body implements Holder, Upload {
   private heldBytes = 0
   /** A rule that has read the body will read it again at each later check of a stream. */
   private isKept = false
-  private ended: Effect.Latch | undefined = undefined
+  private ended: Microtask.Latch | undefined = undefined
   private begunAt = 0
   private endedAt = 0
   private deadline = 0
@@ -69,7 +70,7 @@ export class Body implements Holder, Upload {
     const { length, request: { source } } = this
     // Node.js announces a request before it parses the rest of the packet
     const isEarly = source instanceof Readable && source.readableLength < length
-    return Effect.flatMap(isEarly ? Effect.yieldNow() : Effect.void, () => {
+    return Effect.flatMap(isEarly ? Microtask.yieldNow : Effect.void, () => {
       if (
         this.state !== "unread" || !(source instanceof Readable) || length === 0 || source.readableLength !== length
       ) {
@@ -120,14 +121,14 @@ export class Body implements Holder, Upload {
     if (this.state !== "unread") return Effect.void
     const { context, server } = this
     this.state = "arriving"
-    this.ended = Effect.unsafeMakeLatch()
+    this.ended = new Microtask.Latch()
     this.begunAt = server.now()
     this.deadline = this.begunAt + patienceMillis
     server.connections.add(this)
     if (this.user === undefined) server.access.uploads.add(this)
     const reading = this.startReading()
     this.recount()
-    return Effect.zipRight(
+    return Effect.andThen(
       Scope.addFinalizer(Context.get(context, Scope.Scope), Effect.sync(() => this.drop())),
       reading
     )
@@ -162,7 +163,7 @@ export class Body implements Holder, Upload {
       Effect.map((exit) => exit._tag === "Success" && this.size >= minSize ? this.complete() : this.abort(failure)),
       Effect.raceFirst(this.ended!.whenOpen(Durations.sleep(lingerMillis))),
       Effect.interruptible,
-      Effect.forkDaemon,
+      Microtask.forkDetach,
       Effect.asVoid
     )
   }
@@ -213,7 +214,7 @@ export class Body implements Holder, Upload {
     }
     this.state = state
     this.recount()
-    ended?.unsafeOpen()
+    ended?.openUnsafe()
   }
 
   /** No quota limits the uploads of strangers, so their requests count too. */

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import * as OldStream from "../../../../old/Stream.js"
 import type { Holder } from "../links/Holdings.js"
 import type { Gateway } from "../server/Server.js"
 
@@ -23,7 +24,10 @@ export class Download implements Holder {
   }
 
   stream(): Stream.Stream<Uint8Array, Error> {
-    return Stream.ensuring(Stream.repeatEffectOption(Effect.suspend(() => this.pull())), Effect.sync(() => this.drop()))
+    return Stream.ensuring(
+      OldStream.repeatEffectOption(Effect.suspend(() => this.pull())),
+      Effect.sync(() => this.drop())
+    )
   }
 
   sweep(now: number): void {

@@ -1,15 +1,16 @@
 /** A response with server-sent events, as the connection of a link. The HTTP server pulls its text when it has room. */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
-import * as Response from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
+import * as Response from "effect/http/HttpServerResponse"
 import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
-import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import { IncomingMessage } from "node:http"
 import type { Duplex } from "node:stream"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { interrupt } from "../../../../fibers/resumption.js"
+import * as OldStream from "../../../../old/Stream.js"
+import * as Durations from "../../../../time/Durations.js"
 import { Link, type Outlet, pieceLength } from "../links/Link.js"
 import type { Gateway } from "../server/Server.js"
 import type { Session } from "../server/types.js"
@@ -37,8 +38,8 @@ export class EventResponse implements Outlet {
   readonly link: Link
   /** The head of the response leaves with the first bytes. */
   private text = comment
-  private readonly hasNews = Effect.unsafeMakeLatch(true)
-  private readonly ended = Effect.unsafeMakeLatch()
+  private readonly hasNews = new Microtask.Latch(true)
+  private readonly ended = new Microtask.Latch()
   private readonly socket: Duplex | undefined
   private readonly openedAt: number
   private pulls = 0
@@ -52,14 +53,14 @@ export class EventResponse implements Outlet {
 
   write(piece: string): boolean {
     this.text += piece
-    this.hasNews.unsafeOpen()
+    this.hasNews.openUnsafe()
     return this.text.length < pieceLength
   }
 
   close(code: number): void {
     this.server.connections.delete(this)
-    this.hasNews.unsafeOpen()
-    this.ended.unsafeOpen()
+    this.hasNews.openUnsafe()
+    this.ended.openUnsafe()
     if (code === 1000) return
     this.text = ""
     this.socket?.destroy()
@@ -67,7 +68,7 @@ export class EventResponse implements Outlet {
 
   /** Ends the response after what has been sent so far. */
   finish(): void {
-    this.ended.unsafeOpen()
+    this.ended.openUnsafe()
     this.link.finish()
   }
 
@@ -84,11 +85,11 @@ export class EventResponse implements Outlet {
   open(): Effect.Effect<Response.HttpServerResponse, never, Scope> {
     const { hasNews, link, request: { source }, socket } = this
     const keepAlive = Effect.map(Durations.sleep(keepAliveMillis), () => link.isBehind || link.send([comment]))
-    const tend = Effect.forever(keepAlive).pipe(
+    const tend = Microtask.forever(keepAlive).pipe(
       Effect.raceFirst(this.ended.await),
       Effect.flatMap(() => this.standstill()),
       Effect.raceFirst(
-        Effect.zipRight(Effect.map(serverStop(socket), () => link.finish()), Durations.sleep(graceMillis))
+        Effect.andThen(Effect.map(serverStop(socket), () => link.finish()), Durations.sleep(graceMillis))
       ),
       Effect.map(() => {
         link.refuseUnread()
@@ -100,15 +101,15 @@ export class EventResponse implements Outlet {
       if (text === "") return Effect.fail(Option.none<never>())
       this.text = ""
       this.pulls++
-      if (!link.isClosed) hasNews.unsafeClose()
+      if (!link.isClosed) hasNews.closeUnsafe()
       link.onDrain()
       return Effect.succeed(Buffer.from(text))
     }))
     const register = Effect.sync(() => this.server.connections.add(this))
     return Effect.acquireRelease(register, () => Effect.sync(() => link.close(1000, ""))).pipe(
-      Effect.zipRight(socket === undefined ? Effect.void : endWith(socket)),
-      Effect.zipRight(Effect.forkScoped(tend)),
-      Effect.as(Response.stream(Stream.repeatEffectOption(pull), {
+      Effect.andThen(socket === undefined ? Effect.void : endWith(socket)),
+      Effect.andThen(Microtask.forkScoped(tend)),
+      Effect.as(Response.stream(OldStream.repeatEffectOption(pull), {
         contentType: "text/event-stream",
         // a server that stops would not answer the next request on this connection
         headers: source instanceof IncomingMessage ? { ...streamHeaders, connection: "close" } : streamHeaders
@@ -124,9 +125,9 @@ export class EventResponse implements Outlet {
 
 /** Interrupts the request when its connection closes. Node.js does not tell a response that waits behind another. */
 const endWith = (socket: Duplex): Effect.Effect<unknown, never, Scope> =>
-  Effect.withFiberRuntime<unknown, never, Scope>((fiber) => {
-    const end = () => Fibers.interrupt(fiber)
-    return Effect.zipRight(
+  Effect.withFiber<unknown, never, Scope>((fiber) => {
+    const end = () => interrupt(fiber)
+    return Effect.andThen(
       Effect.acquireRelease(
         Effect.sync(() => socket.on("close", end)),
         () => Effect.sync(() => socket.off("close", end))

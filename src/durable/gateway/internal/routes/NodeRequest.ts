@@ -1,8 +1,8 @@
 /** A request of `node:http` as one of Effect. `@effect/platform-node` makes these only within its own server. */
-import { fromWeb, type HttpServerRequest } from "@effect/platform/HttpServerRequest"
+import { fromWeb, type HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as Option from "effect/Option"
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { edition } from "../../../../edition/Schemas.js"
+import { edition } from "../../../../network/codec/tree/Schemas.js"
 
 type Changes = Parameters<HttpServerRequest["modify"]>[0] & { readonly url: string }
 
@@ -30,7 +30,7 @@ export class NodeRequest {
   }
 
   get peerAddress(): Option.Option<string> {
-    return Option.fromNullable(this.source.socket.remoteAddress)
+    return Option.fromNullishOr(this.source.socket.remoteAddress)
   }
 
   get remoteAddress(): Option.Option<string> {

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import type { ServerResponse } from "node:http"
 import type { Duplex } from "node:stream"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { type Holder, maxUnreadBytes } from "../links/Holdings.js"
 import type { Gateway } from "../server/Server.js"
 
@@ -28,7 +29,7 @@ class Pipeline implements Holder {
 
   /** Waits until the earlier responses have left, or the connection has closed. */
   turnOf(response: ServerResponse): Effect.Effect<void> {
-    return Effect.async<void>((resume) => {
+    return Microtask.callback<void>((resume) => {
       if (response.socket !== null || this.raw.destroyed) return resume(Effect.void)
       const wake = () => this.waiters.delete(wake) && resume(Effect.void)
       this.waiters.add(wake)

@@ -1,7 +1,7 @@
 /** The way of one response to its client. What the client has not read counts, apart from one small answer. */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
-import * as Response from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
+import * as Response from "effect/http/HttpServerResponse"
 import type { ServerResponse } from "node:http"
 import type { Server } from "node:net"
 import { Duplex } from "node:stream"

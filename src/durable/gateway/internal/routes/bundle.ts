@@ -7,11 +7,12 @@
  *
  * `POST /calls` is the same with payloads of `Call`, of which each follows the one before it.
  */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
+import * as Result from "effect/Result"
 import { parseJson } from "../../../../cluster/http/json.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { faultOf } from "../rpc/frames.js"
 import { Requests } from "../rpc/Requests.js"
 import { refusal } from "../server/failures.js"
@@ -35,7 +36,7 @@ export const bundle = Effect.fnUntraced(
     body: string,
     kind: "calls" | "streams" | "poll"
   ) {
-    const list = Either.getOrUndefined(parseJson(body))
+    const list = Result.getOrUndefined(parseJson(body))
     if (!Array.isArray(list) || list.length === 0 || list.length > maxBundled) return yield* Effect.fail(malformed)
     const outlet = new EventResponse(server, session, request)
     const [response, { link }] = [yield* outlet.open(), outlet]
@@ -46,7 +47,7 @@ export const bundle = Effect.fnUntraced(
     }
     const requests = new Requests(server, {
       link,
-      references: yield* Effect.getFiberRefs,
+      references: yield* Effect.context<never>(),
       window: Infinity,
       send: (frame) => link.send([`id: ${Math.round(server.now() - beganAt)}\ndata: `, ...frame, "\n\n"]),
       onEnd
@@ -68,7 +69,7 @@ export const bundle = Effect.fnUntraced(
     }
     hasStarted = true
     onEnd()
-    if (kind === "poll") yield* Effect.forkScoped(endPoll(outlet, requests, 1))
+    if (kind === "poll") yield* Microtask.forkScoped(endPoll(outlet, requests, 1))
     return response
   }
 )

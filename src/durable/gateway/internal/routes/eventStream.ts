@@ -1,8 +1,8 @@
 /** One subscription as server-sent events, in the form that an `EventSource` reads. */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
-import * as Response from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
+import * as Response from "effect/http/HttpServerResponse"
 import * as Scope from "effect/Scope"
 import { fork } from "../../../../actor/internal/fiber.js"
 import type { Events, Update } from "../feeds/types.js"
@@ -22,7 +22,7 @@ export const eventStream = Effect.fnUntraced(function*(
 ) {
   // the place of the user is free when the stream has ended, even if its client never reads that end
   const scope = yield* Effect.acquireRelease(Scope.make(), (own) => Scope.close(own, Exit.void))
-  const [follower, references] = [yield* Scope.extend(subscribe, scope), yield* Effect.getFiberRefs]
+  const [follower, references] = [yield* Scope.provide(subscribe, scope), yield* Effect.context<never>()]
   const outlet = new EventResponse(server, session, request)
   const [response, { link }] = [yield* outlet.open(), outlet]
   void new Pump(server.pumps, follower, {

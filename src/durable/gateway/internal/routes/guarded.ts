@@ -1,6 +1,6 @@
 /** The request as the rules of the application see it. Effect's own accessors would read a body of any size. */
-import { fromWeb, type HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Effect from "effect/Effect"
+import { fromWeb, type HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as Stream from "effect/Stream"
 import type { Buffer } from "node:buffer"
 import { Readable } from "node:stream"

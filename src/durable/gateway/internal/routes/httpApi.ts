@@ -1,14 +1,14 @@
 /** The HttpApi of the exposed types, and its OpenAPI document. */
-import * as OpenApi from "@effect/platform/OpenApi"
+import * as OpenApi from "effect/http-api/OpenApi"
 import * as Schema from "effect/Schema"
 import type { Exposed, ExposedMessage } from "../../../../actor/declare/internal/exposed.js"
 import type { Json } from "../../../../actor/declare/internal/json.js"
 import { isNotFinite } from "../../../../actor/declare/internal/jsonNumbers.js"
+import type { Endpoint } from "../../../../cluster/http/Endpoints.js"
+import * as HttpApis from "../../../../cluster/http/HttpApis.js"
 import { version } from "../../../../core/internal/version.js"
-import { makeRenamer } from "../../../../edition/ComponentNames.js"
-import type { Endpoint } from "../../../../edition/Endpoints.js"
-import * as HttpApis from "../../../../edition/HttpApis.js"
-import { untyped } from "../../../../edition/Schemas.js"
+import { untyped } from "../../../../network/codec/tree/Schemas.js"
+import { makeRenamer } from "./ComponentNames.js"
 import { statuses } from "./responses.js"
 import { escaped, headerNames } from "./wire.js"
 
@@ -59,11 +59,11 @@ const documentOf = (endpoints: ReadonlyArray<Endpoint>): OpenApi.OpenAPISpec =>
   ))
 
 const problem = Schema.Struct({
-  _tag: Schema.Literal("GatewayRefused", "Refused", "StepFailed", "OutcomeUnknown"),
-  reason: Schema.optionalWith(Schema.String, { exact: true }),
-  detail: Schema.optionalWith(Schema.String, { exact: true }),
-  retryAfter: Schema.optionalWith(Schema.Finite, { exact: true }),
-  isFull: Schema.optionalWith(Schema.Boolean, { exact: true })
+  _tag: Schema.Literals(["GatewayRefused", "Refused", "StepFailed", "OutcomeUnknown"]),
+  reason: Schema.optionalKey(Schema.String),
+  detail: Schema.optionalKey(Schema.String),
+  retryAfter: Schema.optionalKey(Schema.Finite),
+  isFull: Schema.optionalKey(Schema.Boolean)
 })
 
 const errors = [...new Set(Object.values(statuses))].filter((status) => status !== statuses.Declared)

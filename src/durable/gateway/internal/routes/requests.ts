@@ -1,5 +1,5 @@
 /** Reads the head of a request. A misspelt or repeated parameter is refused, because it would change the meaning. */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import type { Failure, Payload } from "../rpc/group.js"
 import { refusal } from "../server/failures.js"
 import { headerNames, unescaped } from "./wire.js"

@@ -1,5 +1,5 @@
 /** The responses of the routes. No cache may keep one, because each depends on its user. */
-import * as Response from "@effect/platform/HttpServerResponse"
+import * as Response from "effect/http/HttpServerResponse"
 import type { Failure } from "../rpc/group.js"
 import { bodyOf, gatewayHeader } from "./wire.js"
 

@@ -2,12 +2,12 @@
  * Serves the endpoints of `httpApi.ts`: plain JSON, and server-sent events. The router of an HttpApi cannot find them,
  * because it ignores the case of a tag, and limits an id to 100 characters. A stranger learns nothing of what exists.
  */
-import { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import { HttpServerRequest } from "effect/http/HttpServerRequest"
 import type { Scope } from "effect/Scope"
 import type { Exposed } from "../../../../actor/declare/internal/exposed.js"
-import type { App } from "../../../../edition/Endpoints.js"
+import type { App } from "../../../../cluster/http/Endpoints.js"
 import { maxFrameBytes } from "../rpc/frames.js"
 import { protocolVersion } from "../rpc/group.js"
 import { refusal } from "../server/failures.js"
@@ -65,13 +65,13 @@ export const makeRoutes = (exposed: ReadonlyArray<Exposed>, server: Gateway): Ap
   const authenticate = (request: HttpServerRequest, context: Context.Context<Scope>, upload: Body) => {
     if (upload.failure !== undefined) return Effect.fail(upload.failure)
     const credentials = { token: tokenOf(request), request: guarded(request, upload) }
-    return Effect.catchAllDefect(
+    return Effect.catchDefect(
       Effect.suspend(() => server.access.authenticate({ credentials, context, upload })),
       server.failures.broken
     )
   }
   const { maxMessageBytes } = server.limits
-  return Effect.interruptible(Effect.contextWithEffect((context: Context.Context<HttpServerRequest | Scope>) => {
+  return Effect.interruptible(Effect.contextWith((context: Context.Context<HttpServerRequest | Scope>) => {
     const request = Context.get(context, HttpServerRequest)
     const reply = new Reply(server, request)
     const route = routeOf(request)

@@ -1,6 +1,6 @@
 /** One WebSocket of a gateway. It counts for its user, or as one of a limited number of strangers. */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Effect from "effect/Effect"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import type { References } from "../../../../actor/internal/fiber.js"
 import { type Frame, Link, type Outlet } from "../links/Link.js"
 import { refusal } from "../server/failures.js"

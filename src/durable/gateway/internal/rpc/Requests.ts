@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import { type AnyFiber, fork, makeScope, type References } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
+import { interrupt } from "../../../../fibers/resumption.js"
 import type { Update } from "../feeds/types.js"
 import type { Frame, Link } from "../links/Link.js"
 import { Pump, type Sink } from "../links/Pump.js"
@@ -36,7 +36,7 @@ class Request implements Sink {
   fiber: AnyFiber | undefined = undefined
   pump: Pump | undefined = undefined
   seat: Seat | undefined = undefined
-  scope: Scope.CloseableScope | undefined = undefined
+  scope: Scope.Closeable | undefined = undefined
   /** Starts or refuses the call that follows this one. */
   onOutcome: ((isSettled: boolean) => void) | undefined = undefined
   readonly link: Link
@@ -109,7 +109,7 @@ export class Requests {
     if (request === undefined) return
     const { fiber } = request
     this.end(request)
-    if (fiber !== undefined) Fibers.interrupt(fiber)
+    if (fiber !== undefined) interrupt(fiber)
   }
 
   close(): void {
@@ -181,7 +181,7 @@ export class Requests {
       : server.events(session, payload as Payload<"Events">)
     this.run(
       request,
-      Effect.match(Scope.extend(subscribe, request.scope = makeScope()), {
+      Effect.match(Scope.provide(subscribe, request.scope = makeScope()), {
         onSuccess: (follower) => {
           if (this.isOpen(request)) request.pump = new Pump(server.pumps, follower, request)
         },
@@ -207,6 +207,6 @@ export class Requests {
       if (exit._tag === "Failure" && this.isOpen(request)) this.peer.link.close(1011, "a request was interrupted")
     })
     // the first steps of the task may have closed the link, before `cancel` could know the fiber
-    if (this.peer.link.isClosed && request.fiber !== undefined) Fibers.interrupt(request.fiber)
+    if (this.peer.link.isClosed && request.fiber !== undefined) interrupt(request.fiber)
   }
 }

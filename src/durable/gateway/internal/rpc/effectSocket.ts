@@ -1,10 +1,11 @@
 /** A WebSocket as Effect's `Socket`, for servers other than that of Node.js. The limits of that server bound its buffers. */
-import { CloseEvent, type Socket } from "@effect/platform/Socket"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as RpcSockets from "../../../../edition/RpcSockets.js"
+import { CloseEvent, type Socket } from "effect/socket/Socket"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { interrupt } from "../../../../fibers/resumption.js"
 import type { Connection, Transport } from "./Connection.js"
+import * as RpcSockets from "./socketIo.js"
 
 export const serveEffectSocket = (
   socket: Socket,
@@ -13,36 +14,38 @@ export const serveEffectSocket = (
 ): Effect.Effect<void> =>
   Effect.gen(function*() {
     const write = yield* RpcSockets.writerOf(socket)
-    const [hasFrame, ended] = [Effect.unsafeMakeLatch(), Effect.unsafeMakeLatch()]
+    const [hasFrame, ended] = [new Microtask.Latch(), new Microtask.Latch()]
     let frame = ""
     let farewell: CloseEvent | undefined
     const connection = connect({
       send: (message) => {
         frame = message
-        hasFrame.unsafeOpen()
+        hasFrame.openUnsafe()
         return false
       },
       close: (code, reason) => {
         if (code !== 1000) farewell = new CloseEvent(code, reason)
-        ended.unsafeOpen()
+        ended.openUnsafe()
       }
     })
     const { link } = connection
     const flush = hasFrame.whenOpen(Effect.suspend(() => {
       const written = write(frame)
       frame = ""
-      hasFrame.unsafeClose()
+      hasFrame.closeUnsafe()
       return Effect.map(written, () => link.onDrain())
     }))
     const read = RpcSockets.read(socket, constVoid, (data) => connection.onFrame(data))
     // nothing waits for these fibers: Effect 3 cannot interrupt a handshake whose peer has left
     const start = (task: Effect.Effect<unknown, unknown>) =>
-      Effect.forkDaemon(Effect.map(Effect.exit(Effect.interruptible(task)), () => link.close(1000, "")))
-    const fibers = [yield* start(read), yield* start(Effect.forever(flush))]
+      Microtask.forkDetach(Effect.map(Effect.exit(Effect.interruptible(task)), () => link.close(1000, "")))
+    const fibers = [yield* start(read), yield* start(Microtask.forever(flush))]
     yield* Effect.exit(Effect.interruptible(ended.await))
     stop(connection)
     // this fiber may be interrupted, so another one writes the reason. A write to a closed Socket never returns, and
     // one that the close overtakes dies on Effect 3
-    if (farewell !== undefined) yield* Fibers.exitOf(yield* start(Effect.timeout(Effect.exit(write(farewell)), 1_000)))
-    for (const fiber of fibers) Fibers.interrupt(fiber)
+    if (farewell !== undefined) {
+      yield* Microtask.awaitFiber(yield* start(Effect.timeout(Effect.exit(write(farewell)), 1_000)))
+    }
+    for (const fiber of fibers) interrupt(fiber)
   }).pipe(Effect.scoped, Effect.uninterruptible)

@@ -1,5 +1,5 @@
 /** The JSON frames of Effect's RPC, as far as both editions agree. A frame is measured before it is parsed. */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { parseJson } from "../../../../cluster/http/json.js"
 import { encodedOnce, type Frame, type Shared } from "../links/Link.js"
@@ -36,7 +36,7 @@ export const isVersion = (value: unknown): value is number => Number.isSafeInteg
 const decoder = new TextDecoder()
 
 export const frameOf = (data: string | Uint8Array): FromClient | undefined => {
-  const value = Either.getOrUndefined(parseJson(typeof data === "string" ? data : decoder.decode(data)))
+  const value = Result.getOrUndefined(parseJson(typeof data === "string" ? data : decoder.decode(data)))
   const { _tag, follows, id, json, length, payload, requestId, tag, version }: Record<string, unknown> = Object(value)
   if (_tag === "Ack") return isId(requestId) && typeof length === "number" ? { _tag, requestId, length } : undefined
   if (_tag === "Interrupt") return isId(requestId) ? { _tag, requestId } : undefined
@@ -57,7 +57,7 @@ export const frameOf = (data: string | Uint8Array): FromClient | undefined => {
 const shapes = new Map(
   Object.entries(payloads).map(([name, schema]) => [name, {
     fields: Object.keys(schema.fields),
-    is: Schema.is(schema as Schema.Schema<object>) // only its verdict is used
+    is: Schema.is(schema as Schema.Codec<object>) // only its verdict is used
   }])
 )
 

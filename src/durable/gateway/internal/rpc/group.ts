@@ -65,7 +65,7 @@ const welcome = Schema.TaggedStruct("Welcome", {
 
 const answer = Schema.TaggedStruct("Answer", { json: text })
 
-const update = Schema.Union(
+const update = Schema.Union([
   Schema.TaggedStruct("View", { number, json: text }),
   Schema.TaggedStruct("Events", { after: number, events: Schema.Array(text) }),
   // `removed` has the JSON of `[user, connection]`. Until the list `isComplete`, it may lack the clients of other gateways
@@ -75,9 +75,9 @@ const update = Schema.Union(
     isComplete: Schema.Boolean
   }),
   // the last version that the gateway has taken, and why the list lacks entries
-  Schema.TaggedStruct("Own", { version: number, problem: Schema.optional(Schema.Union(...failures)) }),
+  Schema.TaggedStruct("Own", { version: number, problem: Schema.optional(Schema.Union([...failures])) }),
   ...failures
-)
+])
 
 const actor = { type: text, id: text }
 const message = { ...actor, tag: text, json: text }
@@ -126,6 +126,6 @@ export const mismatchOf = (client: number | undefined, gateway: number | undefin
 }
 
 /** Any value that a gateway sends. */
-export const reply = Schema.Union(welcome, answer, update)
+export const reply = Schema.Union([welcome, answer, update])
 
 export type Reply = typeof reply.Type

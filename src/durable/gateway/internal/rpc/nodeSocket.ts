@@ -7,6 +7,7 @@ import { Buffer } from "node:buffer"
 import type { IncomingMessage } from "node:http"
 import type { Duplex } from "node:stream"
 import { type WebSocket, WebSocketServer } from "ws"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { pieceLength } from "../links/Link.js"
 import type { Connection, Transport } from "./Connection.js"
 import { ReadMeter } from "./ReadMeter.js"
@@ -67,7 +68,7 @@ export const nodeSockets = (maxFrameBytes: number) => {
     connect: (transport: Transport) => Connection,
     stop: (connection: Connection) => void
   ): Effect.Effect<void> =>
-    Effect.interruptible(Effect.async<void>((resume) => {
+    Effect.interruptible(Microtask.callback<void>((resume) => {
       const end = () => resume(Effect.void)
       let connection: Connection | undefined
       // a client sends no frame before the answer to its handshake. Without `verifyClient`, `ws` calls back at once

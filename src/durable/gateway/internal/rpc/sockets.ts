@@ -2,10 +2,10 @@
  * Serves the WebSockets of a gateway. The fiber of the HTTP request waits until its socket closes, so that the services of
  * the application's middleware stay open for `authorize`, and a server that stops ends its sockets.
  */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
-import type { Socket } from "@effect/platform/Socket"
 import * as Effect from "effect/Effect"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import type { Scope } from "effect/Scope"
+import type { Socket } from "effect/socket/Socket"
 import { IncomingMessage } from "node:http"
 import type { Gateway } from "../server/Server.js"
 import { Connection, type Transport } from "./Connection.js"
@@ -24,7 +24,7 @@ export const makeSockets = (server: Gateway): Effect.Effect<Serve, never, Scope>
     const serveNodeSocket = nodeSockets(maxFrameBytes(server.limits.maxMessageBytes))
     let isStopped = false
     const serve: Serve = (socket, request) =>
-      Effect.flatMap(Effect.getFiberRefs, (references) => {
+      Effect.flatMap(Effect.context<never>(), (references) => {
         const connect = (transport: Transport) => {
           const connection = new Connection(transport, request, references, server, strangers)
           if (isStopped) stop(connection)

@@ -1,10 +1,13 @@
 /** Asks the application who a client is, and what it may do. Only a clear yes in time allows anything. */
-import { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Durations from "../../../../edition/time/Durations.js"
+import { HttpServerRequest } from "effect/http/HttpServerRequest"
+import * as Semaphore from "effect/Semaphore"
+import { errorsOf } from "../../../../fibers/Causes.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { type OnRead, Witness } from "../../../actors/internal/calls/Witness.js"
 import { textOf } from "../../../actors/internal/errors.js"
 import type { Tasks } from "../../../actors/internal/runtime/Tasks.js"
@@ -96,7 +99,7 @@ const isUser = (value: unknown): value is User => {
 
 /** Fails when the credentials expire, unless they are renewed before. */
 const expiryOf = (session: Session): Effect.Effect<never, Failure> =>
-  Effect.forever(Effect.suspend((): Effect.Effect<void, Failure> => {
+  Microtask.forever(Effect.suspend((): Effect.Effect<void, Failure> => {
     const left = session.expiresIn()
     return left > 0 ? Durations.sleep(Math.ceil(left)) : Effect.fail(expired)
   }))
@@ -109,7 +112,7 @@ class RenewedSession implements Session {
   private endsAt = 0
   private renewsAt = 0
   private verdict: Effect.Effect<never, Failure> | undefined = undefined
-  private lock: Effect.Semaphore | undefined = undefined
+  private lock: Semaphore.Semaphore | undefined = undefined
 
   constructor(private readonly access: Access, visitor: Visitor, public user: User) {
     this.credentials = visitor.credentials
@@ -130,7 +133,7 @@ class RenewedSession implements Session {
     const now = this.access.clocks.now()
     if (now >= this.endsAt) return Effect.fail(expired)
     if (now < this.renewsAt) return this.verdict
-    return (this.lock ??= Effect.unsafeMakeSemaphore(1)).withPermits(1)(Effect.suspend(() => this.renew()))
+    return (this.lock ??= Semaphore.makeUnsafe(1)).withPermits(1)(Effect.suspend(() => this.renew()))
   }
 
   private renew(): Effect.Effect<void, Failure> {
@@ -218,7 +221,7 @@ export class Access {
           ? this.rightsToEvents(session, attempt)
           : Effect.succeed(attempt.action === "events" ? rights : withoutEvents)
     )
-    return Effect.zipRight(
+    return Effect.andThen(
       Effect.suspend(() => session.check() ?? Effect.void),
       Effect.provideService(rules, Witness, witness)
     )
@@ -227,7 +230,7 @@ export class Access {
   /** Checks an open stream again. A check that takes long does not extend the credentials. */
   confirm(session: Session, claim: Claim, witness: OnRead): Effect.Effect<Rights, Failure> {
     return Effect.suspend(() => {
-      const check = Effect.catchAllDefect(this.authorizeStream(session, claim, witness), this.failures.broken)
+      const check = Effect.catchDefect(this.authorizeStream(session, claim, witness), this.failures.broken)
       const rules = claim.wantsEvents === true ? 3 : 2
       const isSafe = session.expiresIn() > rules * this.limits.accessTimeout
       return isSafe ? check : Effect.flatten(Effect.raceFirst(Effect.exit(check), Effect.exit(expiryOf(session))))
@@ -272,7 +275,7 @@ export class Access {
     return Effect.flatMap(asked, (verdict) => {
       const rights = rightsIn(verdict)
       if (rights !== undefined) return Effect.succeed(rights)
-      return Effect.zipRight(
+      return Effect.andThen(
         this.noteDenial(session, attempt),
         this.deny("authorize", verdict ? wrongVerdict : undefined)
       )
@@ -303,8 +306,8 @@ export class Access {
   ): Effect.Effect<unknown, Failure> {
     const deny = (cause: Cause.Cause<unknown>) => {
       const error = Cause.squash(cause)
-      if ([...Cause.failures(cause)].length > 0 && !isRejection(error) && !outages.includes(Object(error)._tag)) {
-        return Effect.zipRight(
+      if ([...errorsOf(cause)].length > 0 && !isRejection(error) && !outages.includes(Object(error)._tag)) {
+        return Effect.andThen(
           this.failures.note(name, `${subject()} has denied by failing: ${textOf(cause)}`),
           this.deny(name)
         )
@@ -313,10 +316,10 @@ export class Access {
       return this.failures.hide(undecided, `${subject()} has thrown`, Cause.fail(thrown))
     }
     if (!Effect.isEffect(result)) return Effect.succeed(result)
-    if (Exit.isExit(result)) return Effect.catchAllCause(result, deny)
+    if (Exit.isExit(result)) return Effect.catchCause(result, deny)
     // the type of the app requires the services of its rules
     return Effect.scoped(result as Effect.Effect<unknown, unknown>).pipe(
-      Effect.mapInputContext((own: Context.Context<never>) =>
+      Effect.updateContext((own: Context.Context<never>) =>
         Context.add(Context.merge(own, context), HttpServerRequest, credentials.request)
       ),
       Effect.exit,
@@ -327,7 +330,7 @@ export class Access {
         if (upload?.failure !== undefined) return Effect.fail(upload.failure)
         return exit === undefined
           ? this.failures.hide(late, `${subject()} has exceeded accessTimeout`)
-          : Effect.catchAllCause(exit, deny)
+          : Effect.catchCause(exit, deny)
       })
     )
   }

@@ -2,7 +2,8 @@
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { awaitRechecks, digestOf, type News } from "../../../actors/internal/rechecks/calls.js"
 import type { Source } from "../feeds/types.js"
@@ -60,7 +61,7 @@ export class Doubts {
   private start(): void {
     if (this.isPolling) return
     this.isPolling = true
-    this.fiber = this.node.env.tasks.run(Effect.forever(Effect.suspend(() => this.poll())))
+    this.fiber = this.node.env.tasks.run(Microtask.forever(Effect.suspend(() => this.poll())))
   }
 
   private poll(): Effect.Effect<void> {

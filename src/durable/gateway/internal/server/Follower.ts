@@ -5,7 +5,8 @@
  * allowed the stream again since then.
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Semaphore from "effect/Semaphore"
+import * as Durations from "../../../../time/Durations.js"
 import type { Reader } from "../feeds/readers.js"
 import type { Update } from "../feeds/types.js"
 import type { Rights } from "./Access.js"
@@ -43,7 +44,7 @@ export class Follower<F extends Followed = Followed> {
   private held: ReadonlyArray<Update> | undefined = undefined
   /** The count of its doubt when the last successful check began. */
   private confirmed = 0
-  private lock: Effect.Semaphore | undefined = undefined
+  private lock: Semaphore.Semaphore | undefined = undefined
 
   constructor(
     readonly feed: F,
@@ -120,7 +121,7 @@ export class Follower<F extends Followed = Followed> {
   }
 
   private inTurn(check: () => Effect.Effect<void, Failure>): Effect.Effect<void, Failure> {
-    return (this.lock ??= Effect.unsafeMakeSemaphore(1)).withPermits(1)(Effect.suspend(check))
+    return (this.lock ??= Semaphore.makeUnsafe(1)).withPermits(1)(Effect.suspend(check))
   }
 
   /** A watcher who gains or loses the events continues with a fresh view. */

@@ -1,6 +1,7 @@
 /** The admission of one stream of events, which lets its user continue after a reconnection. See `rechecks/admissions.ts`. */
 import * as Effect from "effect/Effect"
 import { type AnyFiber, ended } from "../../../../actor/internal/fiber.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Target } from "../../../actors/internal/calls/calls.js"
 import type { Refused } from "../../../actors/internal/errors.js"
 import { admit } from "../../../actors/internal/rechecks/calls.js"
@@ -31,7 +32,7 @@ export class Lease {
     if (limit === undefined || this.fiber !== undefined) return
     this.isDue = false
     // it yields first, so that it cannot end before `fiber` is set
-    this.fiber = this.target.node.env.tasks.run(Effect.zipRight(Effect.yieldNow(), this.admit(limit)), () => {
+    this.fiber = this.target.node.env.tasks.run(Effect.andThen(Microtask.yieldNow, this.admit(limit)), () => {
       this.fiber = undefined
       if (this.isDue) this.renew()
     })

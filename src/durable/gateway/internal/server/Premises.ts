@@ -7,7 +7,7 @@
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import { handlerWrites, type OnRead, type Read, Witness } from "../../../actors/internal/calls/Witness.js"
 import { Refused } from "../../../actors/internal/errors.js"
 import type { Revision } from "../../../actors/internal/rows/records.js"
@@ -81,7 +81,7 @@ class Premise {
   }
 
   private follow(): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       while (!this.isBroken) {
         yield* Effect.ignore(this.hold.feed.changeOf(this.revision))
         yield* Durations.sleep(idleMillis)

@@ -1,12 +1,13 @@
 /** The way of each request: it takes a place, is decoded and authorized, and then reaches its actor or a feed. */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import * as Cause from "effect/Cause"
 import type { Context } from "effect/Context"
 import * as Effect from "effect/Effect"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import type { Scope } from "effect/Scope"
 import type { Exposed, ExposedMessage } from "../../../../actor/declare/internal/exposed.js"
 import type { Tagged } from "../../../../actor/declare/internal/messages.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import * as calls from "../../../actors/internal/calls/calls.js"
 import { isKeyUsed } from "../../../actors/internal/keys/lookup.js"
 import { DurableActors, type Node } from "../../../actors/internal/node.js"
@@ -102,8 +103,8 @@ export class Gateway {
   }
 
   readonly authenticate = (token: string | undefined, request: HttpServerRequest) =>
-    Effect.catchAllDefect(
-      Effect.contextWithEffect((context: Context<never>) =>
+    Effect.catchDefect(
+      Effect.contextWith((context: Context<never>) =>
         this.access.authenticate({ credentials: { token, request }, context })
       ),
       this.failures.broken
@@ -119,7 +120,7 @@ export class Gateway {
 
   /** Returns the JSON of the answer. A view is only read. `body` replaces `json`, and runs once the call has a place. */
   call(session: Session, call: Payload<"Call">, body?: Effect.Effect<string, Failure>): Effect.Effect<string, Failure> {
-    return Effect.catchAllDefect(
+    return Effect.catchDefect(
       this.asCall(session, call, (place) => this.answer(session, call, body ?? Effect.succeed(call.json), place)),
       (defect) => this.failures.broken(defect, JSON.stringify([call.type, call.id, call.tag]))
     )
@@ -231,7 +232,7 @@ export class Gateway {
         ),
         () =>
           codecs.isView
-            ? Effect.zipLeft(
+            ? Effect.tap(
               this.read(sourceOf(exposed, id), codecs, message, call.timeout),
               this.requireInTurn(session, exposed, call)
             )
@@ -255,7 +256,7 @@ export class Gateway {
   ): Effect.Effect<unknown, Failure> {
     if (!mayBeCopy(session, call)) return verdict
     const { id, key = "", timeout = maxCallMillis } = call
-    return Effect.catchAll(verdict, (denial) => {
+    return Effect.catch(verdict, (denial) => {
       if (!isForbidden(denial)) return Effect.fail(denial)
       const target = calls.targetOf(this.node, type, id)
       return Effect.flip(Effect.match(isKeyUsed(target, session.user.id, key, Math.min(timeout, maxCallMillis)), {
@@ -290,7 +291,7 @@ export class Gateway {
       onSuccess: (view) => Effect.succeed(codecs.success.encode(view))
     })
     const duration = Math.min(timeout, maxCallMillis)
-    return Effect.flatten(Effect.timeoutFail(Effect.exit(read), { duration, onTimeout: () => lateView }))
+    return Effect.flatten(Effect.timeoutOrElse(Effect.exit(read), { duration, orElse: () => Effect.fail(lateView) }))
   }
 
   private execute(
@@ -317,7 +318,7 @@ export class Gateway {
         onSuccess: (answer) => Effect.succeed(isAsk ? codecs.success.encode(answer) : "null"),
         onFailure: (error) => failures.sanitize(error) ?? declared(codecs, error)
       }),
-      Effect.catchAllDefect((defect) =>
+      Effect.catchDefect((defect) =>
         failures.hide(
           { _tag: "OutcomeUnknown", reason: "Unsupported" },
           `${codecs.tag} of ${type.name}, or its answer, cannot be converted`,
@@ -340,7 +341,7 @@ export class Gateway {
     })
     return Effect.acquireRelease(enter, (place) => Effect.sync(() => place.release())).pipe(
       Effect.flatMap(() => open(this.types.get(request.type))),
-      Effect.catchAllDefect(this.failures.broken)
+      Effect.catchDefect(this.failures.broken)
     )
   }
 
@@ -353,8 +354,8 @@ export class Gateway {
   ): Effect.Effect<Follower, Failure, Scope> {
     const hide = <A, R>(read: Effect.Effect<A, unknown, R>) =>
       read.pipe(
-        Effect.catchAll((error) => this.failureOfFeed(error, codecs)),
-        Effect.catchAllDefect((defect) =>
+        Effect.catch((error) => this.failureOfFeed(error, codecs)),
+        Effect.catchDefect((defect) =>
           this.failures.broken(defect, JSON.stringify([source.type.name, source.id, codecs?.tag ?? "events"]))
         )
       )
@@ -368,12 +369,12 @@ export class Gateway {
 
   /** Authorizes a stream, and counts the rechecks of its actor from before that on. */
   private admit(session: Session, claim: Claim, source: Source): Effect.Effect<Admission, Failure, Scope> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { access } = this
       const doubt = yield* this.doubts.track(source)
       const grounds = yield* this.premises.open(doubt, source)
       let isDenied = false
-      const dismiss = () => Effect.zipRight(claim.lease?.stop() ?? Effect.void, this.dismiss(session, claim.attempt))
+      const dismiss = () => Effect.andThen(claim.lease?.stop() ?? Effect.void, this.dismiss(session, claim.attempt))
       yield* Effect.addFinalizer(() => isDenied ? dismiss() : Effect.void)
       const checkBy = (rule: Access["confirm"]) =>
         grounds.record((witness) => rule.call(access, session, claim, witness)).pipe(
@@ -440,6 +441,6 @@ export const makeServer = (
     yield* Effect.addFinalizer(() => Effect.sync(() => gateway.rooms.close()))
     yield* Effect.addFinalizer(() => Effect.sync(() => gateway.doubts.stop()))
     const sweep = Effect.map(Durations.sleep(sweepMillis), () => gateway.sweep())
-    for (const task of [tick, sweep]) yield* Effect.forkScoped(Effect.interruptible(Effect.forever(task)))
+    for (const task of [tick, sweep]) yield* Microtask.forkScoped(Effect.interruptible(Microtask.forever(task)))
     return gateway
   })

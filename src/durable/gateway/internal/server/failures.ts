@@ -3,6 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import { safe } from "../../../../core/internal/safeText.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { EventsLost, OutcomeUnknown, Refused, StepFailed } from "../../../actors/DurableActor.js"
 import { Unreadable } from "../feeds/types.js"
 import type { Failure } from "./types.js"
@@ -76,8 +77,8 @@ export class Failures {
       const topic = "detail" in failure ? failure.detail : failure._tag
       if (!this.mayLog(topic)) return Effect.fail(failure)
       const detail = `${topic} (reference ${Math.floor(random * 2 ** 40).toString(36)})`
-      return Effect.zipRight(
-        Effect.logWarning(`gateway: ${detail}: ${safe(secret)}`, cause),
+      return Effect.andThen(
+        ObservedLog.warning(`gateway: ${detail}: ${safe(secret)}`, cause),
         Effect.fail("detail" in failure ? { ...failure, detail } : failure)
       )
     })
@@ -87,14 +88,14 @@ export class Failures {
   note(topic: string, line: string): Effect.Effect<void> {
     if (this.now() - (this.notedAt.get(topic) ?? -Infinity) < 60_000) return Effect.void
     this.notedAt.set(topic, this.now())
-    return Effect.logWarning(`gateway: ${safe(line)}`)
+    return ObservedLog.warning(`gateway: ${safe(line)}`)
   }
 
   /** Fails, and notes which user has met a limit. */
   refuse(user: string, failure: Failure): Effect.Effect<never, Failure> {
     if (failure._tag !== "GatewayRefused" || failure.reason !== "Limit") return Effect.fail(failure)
     const line = `the user ${JSON.stringify(user)} has met a limit: ${failure.detail}`
-    return Effect.zipRight(this.note(failure.detail, line), Effect.fail(failure))
+    return Effect.andThen(this.note(failure.detail, line), Effect.fail(failure))
   }
 
   private mayLog(topic: string): boolean {

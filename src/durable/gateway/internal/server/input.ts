@@ -1,11 +1,10 @@
 /** Finds what a request names, and decodes its message. What is not exposed looks as if it did not exist. */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { Buffer } from "node:buffer"
 import type { Exposed, ExposedMessage } from "../../../../actor/declare/internal/exposed.js"
 import type { Tagged } from "../../../../actor/declare/internal/messages.js"
 import { parseJson } from "../../../../cluster/http/json.js"
-import * as Sides from "../../../../edition/Sides.js"
 import { orderIn, originOfOrdered } from "../../../actors/internal/rows/origins.js"
 import { maxNameLength } from "../../../actors/internal/settings.js"
 import type { Payload } from "../rpc/group.js"
@@ -49,6 +48,6 @@ export const decode = (
   if (Buffer.byteLength(json) > maxBytes) {
     return Effect.fail(refusal("TooLarge", `a message has at most ${maxBytes} bytes (maxMessageBytes)`))
   }
-  const decoded = Either.flatMap(parseJson(json), message.decode)
-  return Sides.toEffect(Either.mapLeft(decoded, (problem) => refusal("Invalid", `${tag}: ${problem}`)))
+  const decoded = Result.flatMap(parseJson(json), message.decode)
+  return Effect.fromResult(Result.mapError(decoded, (problem) => refusal("Invalid", `${tag}: ${problem}`)))
 }

@@ -1,5 +1,6 @@
 /** The limits of a gateway, and their defaults. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
+import { clampedMillis } from "../../../../fibers/clamping.js"
 
 /**
  * The limits of one gateway.
@@ -36,9 +37,9 @@ export interface Limits {
    */
   readonly maxTransitBytes?: number | undefined
   /** Time for `authenticate` or `authorize`. Default: 5 seconds. */
-  readonly accessTimeout?: Duration.DurationInput | undefined
+  readonly accessTimeout?: Duration.Input | undefined
   /** Time after which both are asked again for a socket or a stream. Default: 1 minute. */
-  readonly recheckAfter?: Duration.DurationInput | undefined
+  readonly recheckAfter?: Duration.Input | undefined
 }
 
 export type Settings = Readonly<Record<keyof Limits, number>>
@@ -67,7 +68,7 @@ export const settingsOf = (limits: Limits = {}): Settings => {
       throw new TypeError(`a gateway has no limit ${name}. It has ${Object.keys(defaults).join(", ")}`)
     }
     if (value === undefined) continue
-    const number: number = name in durations ? Duration.toMillis(value) : value
+    const number: number = name in durations ? clampedMillis(value) : value
     if (!Number.isFinite(number) || number < 1) {
       throw new RangeError(`the limit ${name} of a gateway must be finite and at least 1, got ${String(value)}`)
     }

@@ -1,6 +1,6 @@
 /** The Effect metrics of a gateway. Each has the tag `node`. */
 import * as Metric from "effect/Metric"
-import * as Metrics from "../../../../edition/Metrics.js"
+import * as Metrics from "../../../../fibers/Metrics.js"
 
 const gauge = (name: string, description: string) => Metric.gauge(`synod_gateway_${name}`, { description })
 const counter = (name: string, description: string) =>

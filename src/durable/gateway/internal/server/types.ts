@@ -1,7 +1,7 @@
 /** What the routes and the sockets share. */
-import type { HttpServerRequest } from "@effect/platform/HttpServerRequest"
 import type { Context } from "effect/Context"
 import type * as Effect from "effect/Effect"
+import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import type { Failure } from "../rpc/group.js"
 
 export type { Failure }

@@ -1,17 +1,19 @@
 /** The check of a deploy. It first lists the open executions, so that it knows all their versions even if its time ends early. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { edition } from "../../../../edition/Workflows.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { interrupt } from "../../../../fibers/resumption.js"
 import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
+import * as Durations from "../../../../time/Durations.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { assertKnown } from "../../../actors/internal/stores/options.js"
 import type { ActorStoreError } from "../../../actors/internal/stores/types.js"
 import { absenceOf } from "../attempt.js"
+import { edition } from "../effectWorkflows.js"
 import { CurrentEngine, type Engine } from "../Engine.js"
 import { keys, type State, workflowIn } from "../execution/data.js"
 import { isOutsideSignal } from "../operations/retry.js"
@@ -25,7 +27,7 @@ import { listOpen, type Open, readOpen, type Unreadable } from "./stored.js"
  */
 export interface CheckOptions {
   /** The check ends after this time, and reports the rest as unchecked. Defaults to 5 minutes. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /** The number of histories that are in memory at once. Defaults to 16. */
   readonly concurrency?: number | undefined
   /** Further executions are counted, and reported as unchecked. Defaults to 100,000. */
@@ -50,7 +52,7 @@ const limitsOf = (options: CheckOptions): Limits => {
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined) continue
     const isDuration = name === "timeout"
-    const number: unknown = isDuration ? Duration.toMillis(value) : value
+    const number: unknown = isDuration ? clampedMillis(value) : value
     if (typeof number !== "number" || !(number >= 1) || !(isDuration || Number.isSafeInteger(number))) {
       const kind = isDuration ? "at least 1 millisecond" : "a positive integer"
       throw new RangeError(`the check of workflows: ${name} must be ${kind}, got ${String(number)}`)
@@ -93,7 +95,7 @@ class Check {
     const { engine, node, pending, tally } = this
     const workflow = workflowIn(actorId)
     const end = (objection: Objection | undefined) => void (pending.delete(actorId) && tally.add(actorId, objection))
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const stored = yield* readOpen(node, actorId)
       // it has ended meanwhile, and needs no code
       if (stored === undefined) return end(undefined)
@@ -107,13 +109,13 @@ class Check {
       }
       end(objection)
     }).pipe(
-      Effect.catchAllDefect((error) =>
+      Effect.catchDefect((error) =>
         Effect.sync(() => end({ kind: "unchecked", cause: `it cannot be read: ${briefOf(error)}` }))
       )
     )
   }
 
-  readonly work: Effect.Effect<void, ActorStoreError> = Effect.gen(this, function*() {
+  readonly work: Effect.Effect<void, ActorStoreError> = Effect.gen({ self: this }, function*() {
     if (isUnused((yield* this.node.env.store.coordinate([], [])).partitions)) this.tally.gaps.add(unusedGap)
     yield* Stream.runForEach(listOpen(this.node), (found) => Effect.sync(() => found && this.onListed(found)))
     this.hasListedAll = true
@@ -145,13 +147,13 @@ export const check = (options: CheckOptions): Effect.Effect<CheckReport, ActorSt
     const within = <A, E>(wait: Effect.Effect<A, E>, millis: number) =>
       Effect.raceFirst(Effect.asVoid(wait), Durations.sleep(millis))
     // the replays have a fiber of their own, because nothing may wait for a body that cannot be interrupted
-    const fiber = yield* Effect.forkDaemon(Effect.interruptible(Effect.exit(one.work)))
+    const fiber = yield* Microtask.forkDetach(Effect.interruptible(Effect.exit(one.work)))
     yield* Effect.ensuring(
-      within(Effect.flatten(Effect.flatten(Fibers.exitOf(fiber))), limits.timeout),
-      Effect.sync(() => Fibers.interrupt(fiber))
+      within(Effect.flatten(Effect.flatten(Microtask.awaitFiber(fiber))), limits.timeout),
+      Effect.sync(() => interrupt(fiber))
     )
     const report = one.finish()
-    yield* within(Fibers.exitOf(fiber), stopMillis)
+    yield* within(Microtask.awaitFiber(fiber), stopMillis)
     return report
   })
 }

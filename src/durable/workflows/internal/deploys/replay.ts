@@ -1,7 +1,7 @@
 /** Replays one history with the code of this release. The run is the real one, but its line to the actor stores nothing. */
 import * as Effect from "effect/Effect"
 import type { AnyRequest, Success, Tagged } from "../../../../actor/Actor.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import type { Environment } from "../../../actors/internal/partition/Environment.js"
 import type { Epoch } from "../../../actors/internal/partition/Epoch.js"

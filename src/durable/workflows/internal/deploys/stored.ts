@@ -41,7 +41,7 @@ export const listOpen = (node: Node): Stream.Stream<Open | Unreadable | undefine
   Stream.mapEffect(
     rowsOf(node.env.store, "actors", part(typeName)),
     ([, key, row]): Effect.Effect<Open | Unreadable | undefined, ActorStoreError> =>
-      Effect.catchAllDefect(
+      Effect.catchDefect(
         openIn(node, row),
         (error) => Effect.succeed({ actorId: addressOf(key).id, cause: `its state cannot be read: ${briefOf(error)}` })
       )

@@ -4,6 +4,7 @@
  * `docs/internals/workflows.md` explains the design.
  */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { Renames } from "../deploys/Renames.js"
 import { describeKey, isSleep, keepsFailing, keys } from "../execution/data.js"
 import type { Body } from "../run/Body.js"
@@ -43,7 +44,7 @@ export class Driver {
     this.renames = new Renames(this.moves)
   }
 
-  readonly drive: Effect.Effect<Verdict> = Effect.gen(this, function*() {
+  readonly drive: Effect.Effect<Verdict> = Effect.gen({ self: this }, function*() {
     const { run, run: { mode: { settled }, tasks } } = this
     yield* this.body.start
     for (;;) {
@@ -52,7 +53,7 @@ export class Driver {
       let futileYields = 0
       while (tasks.pending > 0 && rounds < maxRounds && futileYields < maxFutileYields) {
         const { begun } = tasks
-        yield* settled ?? Effect.yieldNow()
+        yield* settled ?? Microtask.yieldNow
         futileYields = tasks.begun === begun ? futileYields + 1 : 0
         if (futileYields === 0) rounds++
       }

@@ -1,6 +1,6 @@
 /** How a run ends for a reason of its body: it closes the workflow and stores the outcome, or it halts without one. */
 import * as Effect from "effect/Effect"
-import { hasFinalizers } from "../../../../edition/Finalizers.js"
+import { hasFinalizers } from "../../../../fibers/Finalizers.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import { anyKey, entryOf, keys, plainPrefix } from "../execution/data.js"
 import { tellNeighbours } from "../neighbours.js"

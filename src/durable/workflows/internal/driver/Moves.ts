@@ -1,8 +1,9 @@
 /** The basic moves of a driver, which its other files combine: it lets the body go on, pauses, or tells the actor something. */
 import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { interrupt } from "../../../../fibers/resumption.js"
+import * as Durations from "../../../../time/Durations.js"
 import { anyKey } from "../execution/data.js"
 import { Block, Rest, Troubled } from "../execution/declaration.js"
 import type { Body } from "../run/Body.js"
@@ -62,9 +63,9 @@ export class Moves {
     const change = millis === Infinity ? run.nextChange : Effect.raceFirst(run.nextChange, Durations.sleep(millis))
     const expectsResult = run.isWorking && run.retries.isEmpty
     if (run.questions.waits(1).length > 0 || (run.isRunning && !expectsResult && !run.turns.isReplaying)) {
-      return this.watcher === undefined ? Effect.zipRight(this.watch(), change) : change
+      return this.watcher === undefined ? Effect.andThen(this.watch(), change) : change
     }
-    if (this.watcher !== undefined) Fibers.interrupt(this.watcher)
+    if (this.watcher !== undefined) interrupt(this.watcher)
     this.watcher = undefined
     return change
   }
@@ -77,7 +78,7 @@ export class Moves {
       this.watcher = undefined
       this.run.wake()
     })
-    return Effect.map(Effect.fork(once), (fiber) => {
+    return Effect.map(Microtask.forkChild(once), (fiber) => {
       this.watcher = fiber
     })
   }

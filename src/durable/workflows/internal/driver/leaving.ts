@@ -1,7 +1,7 @@
 /** How a run leaves the memory while its execution goes on: it has waited long enough, or its host gives up the partition. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import { Resume } from "../execution/declaration.js"
 import { invariant } from "../run/phases.js"
 import { idleMillis, minIdleMillis } from "./decisions.js"
@@ -53,7 +53,7 @@ const suspend = (moves: Moves): Move => {
   const resumeIfChanged = Effect.suspend(() => {
     const hasEnded = isRunning ? body.exit !== undefined : run.phase._tag === "Ended"
     const isChanged = hasEnded || questions.held.size > 0 || link.hasWrites || moves.waits.join() !== waits.join()
-    return isChanged ? Effect.zipRight(link.line.ask(new Resume({ force: false })), done) : done
+    return isChanged ? Effect.andThen(link.line.ask(new Resume({ force: false })), done) : done
   })
   return Effect.flatMap(mode.requireRest(busyBranch), () => moves.rest(fields, resumeIfChanged))
 }
@@ -71,5 +71,5 @@ const endRaces = Effect.fnUntraced(function*({ body, run }: Moves, millis: numbe
     run.isDirty = false
     yield* Effect.raceFirst(run.nextChange, Durations.sleep(left))
   }
-  return body.exit._tag === "Failure" && Cause.isInterrupted(body.exit.cause)
+  return body.exit._tag === "Failure" && Cause.hasInterrupts(body.exit.cause)
 })

@@ -1,7 +1,7 @@
 /** One step of an execution's actor: the changes of which its handlers are made. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Environment } from "../../../actors/internal/partition/Environment.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
@@ -286,7 +286,7 @@ export class Step {
   tidy(exit: string): Effect.Effect<void> {
     const { circumstances: { env, settings }, self, self: { collections: { parents, timers } } } = this
     const limit = Math.max(1, Math.min(batchSize, Math.floor(maxValueBytesOf(env) / this.state.largest)))
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const [timerCount, parentCount] = [yield* timers.size, yield* parents.size]
       for (const [hash] of timerCount === 0 ? [] : yield* timers.range({ limit: batchSize })) {
         timers.remove(hash)

@@ -32,7 +32,7 @@ export const endings = ["succeeded", "failed", "interrupted", "terminated"] as c
  * - `suspended` has failed with `SuspendOnFailure`, and continues only at `resume`.
  * - `blocked` cannot run with the present code or limits, and is tried again at each next host.
  */
-export const Status = Schema.Literal("absent", "early", "running", "waiting", "suspended", "blocked", ...endings)
+export const Status = Schema.Literals(["absent", "early", "running", "waiting", "suspended", "blocked", ...endings])
 export type Status = typeof Status.Type
 
 export const hasEnded = (status: Status): boolean => endings.some((ending) => ending === status)
@@ -52,7 +52,7 @@ const Turn = Schema.Struct({
 })
 export type Turn = typeof Turn.Type
 
-const Kind = Schema.Literal(
+const Kind = Schema.Literals([
   "payload",
   "activity",
   "signal",
@@ -78,7 +78,7 @@ const Kind = Schema.Literal(
   "postpone",
   "cancel",
   "key"
-)
+])
 
 /** A finalizer of the workflow that has run. Its first two fields name it in each replay. */
 export const Compensation = Schema.Struct({
@@ -97,7 +97,7 @@ export const Compensation = Schema.Struct({
 export type Compensation = typeof Compensation.Type
 
 /** An `error` is one that the workflow declares. */
-export const FailureKind = Schema.Literal("error", "defect")
+export const FailureKind = Schema.Literals(["error", "defect"])
 
 /**
  * | kind | name | number | value |
@@ -141,7 +141,7 @@ export const Entry = Schema.Struct({
   /** What the entry was before a repair has set it aside. */
   aside: Schema.optional(Schema.Struct({ kind: Kind, name: Text })),
   /** Marks the moment of a repair. */
-  repair: Schema.optional(Schema.Literal("retry", "restart")),
+  repair: Schema.optional(Schema.Literals(["retry", "restart"])),
   /** The `result` of a failure has all that have run, and the mark of a retry those that have succeeded. */
   compensations: Schema.optional(Schema.Array(Compensation))
 })
@@ -381,7 +381,7 @@ export const initialOf = (actorId: string): State => ({
 })
 
 /** `entry` tells a run of an entry that it has not written. The others tell callers. */
-export const Event = Schema.Literal("entry", "rest", "end")
+export const Event = Schema.Literals(["entry", "rest", "end"])
 export type Event = typeof Event.Type
 
 /** Begins a report with the idempotency key, if that is known. */

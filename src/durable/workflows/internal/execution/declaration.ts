@@ -3,7 +3,7 @@ import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { Message, Request } from "../../../../actor/declare/Actor.js"
 import { make, map } from "../../../../actor/declare/DurableActor.js"
-import { edition } from "../../../../edition/Workflows.js"
+import { edition } from "../effectWorkflows.js"
 import * as permits from "../permits/messages.js"
 import {
   awaitedSince,
@@ -128,7 +128,7 @@ export class Rest extends Request("Rest", {
   payload: {
     run: Int,
     seen: Int,
-    status: Schema.Literal("running", "waiting", "suspended"),
+    status: Schema.Literals(["running", "waiting", "suspended"]),
     waits: Schema.Array(Text),
     failure: Text,
     leaves: Flag,
@@ -152,7 +152,7 @@ export class Troubled extends Request("Troubled", {
 export class End extends Request("End", {
   payload: {
     run: Int,
-    status: Schema.Literal(...endings),
+    status: Schema.Literals(endings),
     exit: Text,
     needsAttention: Schema.optional(Flag),
     compensations: Schema.optional(Schema.Array(Compensation)),
@@ -217,7 +217,7 @@ export const Execution = make(typeName, {
   jobOptions: {
     Run: {
       timeout: Infinity,
-      retry: Schedule.union(Schedule.exponential(200), Schedule.spaced("1 minute")),
+      retry: Schedule.min([Schedule.exponential(200), Schedule.spaced("1 minute")]),
       // the Schedule has no end, so only the quarantine gives up
       onGiveUp: ({ job }, cause) => new Quarantined({ job, cause })
     }

@@ -3,9 +3,9 @@
  * finished execution may thus have the other id. A start looks there too, so that the key does not run again.
  */
 import * as Effect from "effect/Effect"
-import { edition, idempotencyKeyOf } from "../../../../edition/Workflows.js"
 import { actorRow } from "../../../actors/internal/rows/records.js"
 import { actorKey, partitionOf, purgedKey } from "../../../actors/internal/rows/rowKeys.js"
+import { edition, idempotencyKeyOf } from "../effectWorkflows.js"
 import { decodePayload } from "../exits.js"
 import { actorIdOf, typeName } from "./data.js"
 import type { Start } from "./declaration.js"

@@ -3,9 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Tracer from "effect/Tracer"
 import { withFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Spans from "../../../../edition/Spans.js"
-import { edition } from "../../../../edition/Workflows.js"
+import * as Spans from "../../../../fibers/Spans.js"
 import { hasHadOtherEdition } from "../../../actors/internal/deploys/workflowEditions.js"
 import { countedSuffix } from "../../../actors/internal/jobs/callKeys.js"
 import { removal } from "../../../actors/internal/partition/Epoch.js"
@@ -13,6 +11,7 @@ import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { addDeadLetter } from "../../../actors/internal/step/deadLetters.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
+import { edition } from "../effectWorkflows.js"
 import { defectExit, describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
 import { digestOf, isSamePayload, otherPayloadOf } from "../payloads.js"
 import { subjectOf } from "../transitions.js"
@@ -64,7 +63,7 @@ const noteFailing = (step: Step, failing: string | undefined): void => {
   if (failing !== step.state.failing) step.set({ failing })
 }
 
-const currentSpan = withFiber((fiber) => Effect.succeed(Spans.realSpan(Fibers.spanOf(fiber))))
+const currentSpan = withFiber((fiber) => Effect.succeed(Spans.realSpan(fiber.cache.span)))
 
 const open = (step: Step, message: messages.Start, span: Tracer.AnySpan | undefined): void => {
   const { circumstances, self, state: { letter, status } } = step
@@ -423,7 +422,7 @@ export const end = (step: Step, message: messages.End) => {
   if (needsAttention === true) step.askForAttention(detail)
   const finish = () => {
     const ended = step.end(status, exit, detail, compensations)
-    return Effect.as(step.state.unread === undefined ? ended : Effect.zipRight(ended, dropUnread(step)), true)
+    return Effect.as(step.state.unread === undefined ? ended : Effect.andThen(ended, dropUnread(step)), true)
   }
   const reads = applyAll(step, entries)
   return reads === undefined ? finish() : Effect.flatMap(reads, finish)

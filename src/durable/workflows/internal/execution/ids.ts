@@ -1,6 +1,6 @@
 /** Effect hashes an idempotency key into the execution id, and gives an engine only that id. */
 import { createHash } from "node:crypto"
-import { edition } from "../../../../edition/Workflows.js"
+import { edition } from "../effectWorkflows.js"
 import { executionIdIn, workflowIn } from "./data.js"
 
 /** Each step rewrites the state, so it does not take a longer key. */

@@ -1,12 +1,12 @@
 /** Lists executions: by their statuses, by the times of their starts, or by an idempotency key. */
 import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
 import {
   type ExecutionPage,
   executionStatuses,
   executionTroubles,
   type OldestWaits
 } from "../../../../cluster/contract/actors/executions.js"
+import * as OldStream from "../../../../old/Stream.js"
 import type { ExecutionQuery } from "../../../actors/internal/attachments.js"
 import { deliverWaiting } from "../../../actors/internal/calls/deliverWaiting.js"
 import * as queries from "../../../actors/internal/indexes/find.js"
@@ -34,7 +34,7 @@ const urgent: ReadonlyArray<string> = ["blocked", "suspended", "compensation"]
 
 const find = ({ env }: Node, index: Index, options: queries.Options<Key>) =>
   Effect.map(
-    Stream.runCollect(queries.find<Key>(env, typeOf(Execution.declared), index, options)),
+    OldStream.runCollect(queries.find<Key>(env, typeOf(Execution.declared), index, options)),
     (found) => [...found] as Array<Found> // their Schema has decoded them, and an index has no absent one
   )
 

@@ -2,8 +2,9 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { ExecutionName } from "../../../../cluster/contract/actors/executions.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { interrupt } from "../../../../fibers/resumption.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { SignalInput } from "../../../actors/internal/attachments.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
@@ -33,9 +34,9 @@ const blockOf = ({ state, target: { id: actorId, node: { env } } }: Stored, entr
     return new Replay(engine.value, env, { actorId, state: { ...state, status: "running" }, entries }).with(found)
   })
   // a task of the node has the engine, and nothing waits for a body that cannot be interrupted
-  const cause = Effect.async<string>((resume) => {
+  const cause = Microtask.callback<string>((resume) => {
     const fiber = env.tasks.run(Effect.map(replay, (objection) => resume(Effect.succeed(objection?.cause ?? ""))))
-    return Effect.sync(() => fiber && Fibers.interrupt(fiber))
+    return Effect.sync(() => fiber && interrupt(fiber))
   })
   return Effect.raceFirst(cause, Effect.as(Durations.sleep(maxCheckMillis), ""))
 }

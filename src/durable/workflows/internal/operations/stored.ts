@@ -68,7 +68,7 @@ export const checkName = (name: string): Effect.Effect<void, OperationRefused> =
     : Effect.fail(invalid(`the name of a workflow and an execution id have at most ${maxNameLength} characters`))
 
 const orUnreadable = <A>({ id }: Target, read: Reading<A>): Reading<A> =>
-  Effect.catchAllDefect(
+  Effect.catchDefect(
     read,
     (error) => Effect.fail(conflict(`this node cannot read ${subjectOf(nameIn(id))}: ${textOf(error)}`))
   )
@@ -77,7 +77,7 @@ const orUnreadable = <A>({ id }: Target, read: Reading<A>): Reading<A> =>
 export const findStored = (node: Node, name: ExecutionName): Reading<Stored | undefined> =>
   Effect.gen(function*() {
     const { store } = node.env
-    yield* Effect.zipRight(checkName(name.workflow), checkName(name.executionId))
+    yield* Effect.andThen(checkName(name.workflow), checkName(name.executionId))
     const target = targetOf(node, Execution, actorIdOf(name.workflow, name.executionId))
     const { id, key, partition, type } = target
     yield* store.coordinate([], [])

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import * as Fibers from "../../../../edition/Fibers.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Target } from "../../../actors/internal/calls/calls.js"
 import { EventsLost } from "../../../actors/internal/errors.js"
 import { events } from "../../../actors/internal/events/subscriptions.js"
@@ -29,7 +29,7 @@ const nextEvent = (queue: Target, after: number): Effect.Effect<number, Error> =
     queue,
     Stream.runHead(events(queue, after, true)).pipe(
       Effect.map((found) => Option.getOrThrow(found).number), // the stream has no end
-      Effect.catchAll((error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error))
+      Effect.catch((error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error))
     )
   )
 
@@ -46,8 +46,8 @@ export class Claim {
       this.event = Math.max(this.event, event)
       return taken
     })
-    const begin = Effect.map(Effect.forkDaemon(Effect.exit(call)), (fiber) => {
-      this.last = Effect.flatten(Effect.flatten(Fibers.exitOf(fiber)))
+    const begin = Effect.map(Microtask.forkDetach(Effect.exit(call)), (fiber) => {
+      this.last = Effect.flatten(Effect.flatten(Microtask.awaitFiber(fiber)))
       return this.last
     })
     const { shutdown } = this.queue.node.env

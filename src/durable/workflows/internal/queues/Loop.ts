@@ -50,7 +50,7 @@ export class Loop {
     const options = { timeout: Math.min(settings.timeout, timeout / 3) }
     return ask(queue, new SettleAndTake({ ...ending, maxAttempts }), options).pipe(
       Effect.map(({ taken }) => taken),
-      Effect.catchAll(alone),
+      Effect.catch(alone),
       Effect.map((next) => this.keep(next))
     )
   }

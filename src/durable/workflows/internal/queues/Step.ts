@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { safe, safeLines } from "../../../../core/internal/safeText.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import { generationPrefix, hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { sortKeyOf } from "../../../actors/internal/rows/sortKeys.js"
@@ -70,7 +71,7 @@ export class Step {
       "delay" | "digest" | "element" | "id" | "key" | "reopens" | "waiter"
     >
   ): Effect.Effect<boolean | string> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const known = yield* this.load(key, true)
       if (known !== undefined && !(reopens && hasEnded(known))) return answerToRepetition(known.digest, digest)
       const mark = digest === undefined || reopens ? Option.none() : yield* this.self.collections.marks.get(key)
@@ -87,7 +88,7 @@ export class Step {
    * would hear a refusal, so it may exceed `maxItems`.
    */
   retry({ element, id, key }: RetryItem): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const known = yield* this.load(key, true)
       if (known !== undefined && known.status !== "failed") return
       const mayOmit = Option.exists(
@@ -131,7 +132,7 @@ export class Step {
   }
 
   take({ maxAttempts }: Pick<Take, "maxAttempts">) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { self: { collections: { elements, items, ready } }, state: { event } } = this
       if (draftOf(this.self).actor.epoch.pauses.holdsAll) {
         this.self.remind(resumeKey, { after: 0 }, new Due({ key: resumeKey }))
@@ -217,7 +218,7 @@ export class Step {
 
   withdraw({ id, key }: Withdraw): Effect.Effect<boolean> {
     return this.change(key, (item) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         if (item === undefined) {
           const done: Item = { id, status: "done", position: 0, lease: 0, attempts: 0, maxAttempts: 0, waiter: null }
           this.keep(key, done, this.settings.retention)
@@ -234,7 +235,7 @@ export class Step {
   /** Ends the retention of an item. One that was given up stays for as long as its dead letter. */
   private expire(key: string, item: Item): Effect.Effect<void> {
     const { self: { collections: { items, marks } }, settings } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (item.status === "failed") {
         if (yield* this.givenUp.awaitsOperator(key)) {
           return this.keep(key, item, Math.max(settings.retention, minReviewMillis))
@@ -257,7 +258,7 @@ export class Step {
   private change<A>(key: string, apply: (item: Item | undefined) => Effect.Effect<A>): Effect.Effect<A> {
     return Effect.flatMap(this.load(key, false), (before) => {
       if (before?.losses === undefined) return apply(before)
-      return Effect.gen(this, function*() {
+      return Effect.gen({ self: this }, function*() {
         const result = yield* apply(before)
         const after = (yield* this.find(key)) ?? before
         const keepsRunning = after.status === "leased" && after.losses === before.losses
@@ -268,7 +269,7 @@ export class Step {
   }
 
   private admitSuspects(): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (const [key, item] of yield* new Suspects(this.self.collections).admit()) {
         this.self.cancel(key) // a stored suspect may have a reminder
         yield* this.makeReady(key, item)
@@ -288,8 +289,8 @@ export class Step {
     }
 
     if (isSuspect(item)) this.report(item, `has lost its worker ${losses} times in a row, and is tried again`, true)
-    return Effect.zipRight(
-      Effect.logWarning(`durable actors: ${this.nameWithOwnerOf(item)} has lost its worker in attempt ${attempts}`),
+    return Effect.andThen(
+      ObservedLog.warning(`durable actors: ${this.nameWithOwnerOf(item)} has lost its worker in attempt ${attempts}`),
       this.resume(key, item)
     )
   }
@@ -305,7 +306,7 @@ export class Step {
 
   private drop(key: string, item: Item): Effect.Effect<void> {
     this.end(key, item, "done")
-    return item.attempts === 0 ? Effect.void : Effect.logWarning(
+    return item.attempts === 0 ? Effect.void : ObservedLog.warning(
       `durable actors: the execution ${safe(String(item.waiter?.execution))} has withdrawn ${
         this.nameOf(item)
       } after attempt ${item.attempts}. ` +
@@ -328,7 +329,7 @@ export class Step {
 
   /** Finds the item that a message names. */
   private load(key: string, isOffer: boolean): Effect.Effect<Item | undefined> {
-    return Effect.zipRight(this.ahead?.forMessage(key, isOffer) ?? Effect.void, this.find(key))
+    return Effect.andThen(this.ahead?.forMessage(key, isOffer) ?? Effect.void, this.find(key))
   }
 
   private find(key: string): Effect.Effect<Item | undefined> {
@@ -399,7 +400,7 @@ export class Step {
       if (waiter !== null) {
         self.send(Execution, waiter.execution, new Signal({ name: waiter.deferred, exit: defectExit(text) }))
       }
-      return Effect.logError(`durable actors: ${this.nameWithOwnerOf(item)} ${safeLines(outcome)}`)
+      return ObservedLog.error(`durable actors: ${this.nameWithOwnerOf(item)} ${safeLines(outcome)}`)
     })
   }
 }

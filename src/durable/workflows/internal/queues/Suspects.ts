@@ -67,7 +67,7 @@ export class Suspects {
 
   /** Fills the free places on trial, and returns the items that have got one. */
   admit(): Effect.Effect<ReadonlyMap<string, Item>> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { elements, items } = this.collections
       const stored = Option.getOrUndefined(yield* elements.get(trialKey))
       const onTrial = new Map<string, Item>()

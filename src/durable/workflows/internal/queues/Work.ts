@@ -6,11 +6,11 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import { type AnyFiber, raceToEnd, withFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { hasChildren } from "../../../../edition/Finalizers.js"
-import * as Requests from "../../../../edition/Requests.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { observed } from "../../../../edition/Workflows.js"
+import { hasChildren } from "../../../../fibers/Finalizers.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Requests from "../../../../fibers/Requests.js"
+import { interrupt } from "../../../../fibers/resumption.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Target } from "../../../actors/internal/calls/calls.js"
 import { briefOf, Refused } from "../../../actors/internal/errors.js"
 import { stuckFailures } from "../../../actors/internal/jobs/troubles.js"
@@ -18,6 +18,7 @@ import { type Running, RunningWork } from "../../../actors/internal/runtime/Shut
 import { secondsOf } from "../../../actors/internal/runtime/Waits.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { Rounds } from "../../../actors/internal/step/Rounds.js"
+import { observed } from "../effectWorkflows.js"
 import { executionIdIn, workflowIn } from "../execution/data.js"
 import { detailOfCause } from "../exits.js"
 import { heldItems } from "../items.js"
@@ -30,7 +31,7 @@ import { isWanted } from "./owners.js"
 import { stopNotice } from "./Suspects.js"
 
 /** The attempt of the worker in which a fiber runs. */
-export class CurrentItem extends Context.Tag("synod/ActorQueues/Item")<CurrentItem, Work>() {}
+export class CurrentItem extends Context.Service<CurrentItem, Work>()("synod/ActorQueues/Item") {}
 Requests.addService(CurrentItem)
 
 /** A worker asks this often whether the execution of its item has been terminated. */
@@ -41,14 +42,14 @@ const isPaused = (error: unknown): boolean => error instanceof Refused && error.
 /** The end of a fiber would interrupt what the work has forked, which may run for as long as the worker. */
 const outliveChildren = (worker: AnyFiber): Effect.Effect<void> =>
   withFiber((fiber) => {
-    if (!hasChildren(fiber) || Fibers.poll(worker) !== null) return Effect.void
-    const pause = Effect.raceFirst(Fibers.exitOf(worker), Durations.sleep(lookMillis))
-    return Effect.zipRight(pause, outliveChildren(worker))
+    if (!hasChildren(fiber) || worker.pollUnsafe() !== undefined) return Effect.void
+    const pause = Effect.raceFirst(Microtask.awaitFiber(worker), Durations.sleep(lookMillis))
+    return Effect.andThen(pause, outliveChildren(worker))
   })
 
 /** True in a running handler, job or activity. Their timeouts and cancellations interrupt at once. */
 const isInOtherWork = (fiber: AnyFiber): boolean =>
-  Option.exists(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin), ({ isEnded }) => !isEnded)
+  Option.exists(Context.getOption(fiber.context, CurrentOrigin), ({ isEnded }) => !isEnded)
 
 export class Work implements Running {
   /** How the work has ended. The worker itself may have been interrupted before that. */
@@ -95,13 +96,13 @@ export class Work implements Running {
           Effect.sync(() => {
             this.exit = exit
             remove()
-            Deferred.unsafeDone(result, exit)
+            Deferred.doneUnsafe(result, exit)
           })
-        const work = Effect.zipRight(Effect.exit(Effect.onExit(this.watch(effect), onExit)), outliveChildren(worker))
+        const work = Effect.andThen(Effect.exit(Effect.onExit(this.watch(effect), onExit)), outliveChildren(worker))
         return Effect.acquireUseRelease(
           // Effect 3 interrupts a child together with its parent
-          Effect.forkDaemon(Effect.interruptible(work)),
-          () => Deferred.await(result),
+          Microtask.forkDetach(Effect.interruptible(work)),
+          () => Microtask.awaitDeferred(result),
           (fiber) => this.exit === undefined ? this.stop(fiber, running) : Effect.void
         )
       })
@@ -115,8 +116,8 @@ export class Work implements Running {
     this.renewal = tasks.run(this.renewals())
     return Effect.flatMap(this.isCutOff ? Effect.void : shutdown.drain(running), () => {
       if (this.exit === undefined && shutdown.hasBegun) shutdown.noteInterrupted("queue item")
-      Fibers.interrupt(fiber)
-      return Fibers.exitOf(fiber)
+      interrupt(fiber)
+      return Microtask.awaitFiber(fiber)
     })
   }
 
@@ -191,7 +192,7 @@ export class Work implements Running {
         return undefined as A
       })
     const follow: Effect.Effect<A> = Effect.flatMap(
-      Effect.zipRight(
+      Effect.andThen(
         Durations.sleep(tasks.leisurely(lookMillis)),
         Effect.orElseSucceed(isWanted(queue, item), () => true)
       ),
@@ -202,18 +203,21 @@ export class Work implements Running {
 
   /** They end with the worker, whose Scope Effect 3 leaves open after an interruption just after the take. */
   beginRenewals(): Effect.Effect<void> {
-    return Effect.map(Effect.fork(Effect.interruptible(this.renewals())), (fiber) => void (this.renewal = fiber))
+    return Effect.map(
+      Microtask.forkChild(Effect.interruptible(this.renewals())),
+      (fiber) => void (this.renewal = fiber)
+    )
   }
 
   endRenewals(): void {
-    if (this.renewal !== undefined) Fibers.interrupt(this.renewal)
+    if (this.renewal !== undefined) interrupt(this.renewal)
   }
 
   private renewals(): Effect.Effect<void> {
     const { item: { key, lease }, queue, renewalMillis: millis } = this
     const { settings: { warnAfter }, tasks, ticker, waits } = queue.node.env
     const renewals = (since: number) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         ticker.rouse()
         let reportAt = warnAfter
         while (this.status !== "lost") {
@@ -223,7 +227,7 @@ export class Work implements Running {
           if (delay !== undefined) reportAt = 2 * age
           this.failure = undefined
           const renewal = new Renew({ key, lease, trouble: failure ?? delay, isFailing: failure !== undefined })
-          this.status = yield* Effect.catchAll(ask(queue, renewal), () => Effect.succeed(this.status))
+          this.status = yield* Effect.catch(ask(queue, renewal), () => Effect.succeed(this.status))
         }
       })
     return Effect.acquireUseRelease(

@@ -4,13 +4,12 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { withFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { DurableActors, type Node } from "../../../actors/internal/node.js"
 import { gapMillis, RunningWork } from "../../../actors/internal/runtime/Shutdown.js"
 
@@ -18,16 +17,16 @@ export class WorkerGroup {
   readonly running = new RunningWork()
   /** True while its workers must take no item. */
   isHeld = false
-  private readonly open = Effect.unsafeMakeLatch(true)
+  private readonly open = new Microtask.Latch(true)
   readonly awaitOpen: Effect.Effect<void> = this.open.await
   /** The child of the Scope that has the finalizer. Unlike a finalizer, a child can be removed again. */
-  private guard: Scope.CloseableScope | undefined = undefined
+  private guard: Scope.Closeable | undefined = undefined
 
   constructor(private readonly node: Node, private readonly scope: Scope.Scope) {}
 
   /** Call it for each new worker. It moves the finalizer behind the fork of that worker, so that it runs before all interruptions. */
-  readonly join: Effect.Effect<void> = Effect.uninterruptible(Effect.gen(this, function*() {
-    const guard = yield* Scope.fork(this.scope, ExecutionStrategy.sequential)
+  readonly join: Effect.Effect<void> = Effect.uninterruptible(Effect.gen({ self: this }, function*() {
+    const guard = yield* Scope.fork(this.scope, "sequential")
     let hasRun = false
     const finalizer = Effect.suspend(() => {
       hasRun = true
@@ -47,13 +46,13 @@ export class WorkerGroup {
    */
   private readonly close: Effect.Effect<void> = withFiber((fiber) => {
     const { shutdown, tasks } = this.node.env
-    const goesOn = Option.isSome(Context.getOption(Fibers.contextOf(fiber), DurableActors))
+    const goesOn = Option.isSome(Context.getOption(fiber.context, DurableActors))
     this.isHeld = true
-    this.open.unsafeClose()
+    this.open.closeUnsafe()
     // a worker may outlast this Scope
     const reopen = () => {
       this.isHeld = false
-      this.open.unsafeOpen()
+      this.open.openUnsafe()
     }
     return Effect.map(
       goesOn ? shutdown.drain(this.running) : shutdown.close(this.running),

@@ -5,16 +5,16 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import { withFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import type { QueueStore, TakeOptions } from "../../../../edition/stores.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import * as Standstill from "../../../../edition/time/Standstill.js"
+import * as Durations from "../../../../time/Durations.js"
+import * as Standstill from "../../../../time/Standstill.js"
 import { type Target, targetOf } from "../../../actors/internal/calls/calls.js"
 import { textOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { cached } from "../../../actors/internal/schemas/manifests.js"
 import { Omission } from "../../../actors/internal/step/Repetitions.js"
+import type { QueueStore, TakeOptions } from "../stores.js"
 import { Claim, release } from "./Claim.js"
 import { type Lease, Queue, Take } from "./declaration.js"
 import { Loop } from "./Loop.js"
@@ -32,7 +32,7 @@ export class Workers {
   /** By the name of a queue. Only one of its idle workers follows it, so a new item does not make all of them call. */
   private readonly idle = new Map<
     string,
-    { count: number; readonly turn: ReturnType<typeof Effect.unsafeMakeSemaphore> }
+    { count: number; readonly turn: ReturnType<typeof Semaphore.makeUnsafe> }
   >()
 
   /** The latest of each worker's fiber. */
@@ -51,9 +51,7 @@ export class Workers {
   /** A worker belongs to its present Scope. That may last for only one item, so it also belongs to the one in which its queue was made. */
   enter(node: Node, home: Context.Context<never>): Effect.Effect<void> {
     return withFiber((fiber) => {
-      const scopes = [home, Fibers.contextOf(fiber)].flatMap((context) =>
-        Option.toArray(Context.getOption(context, Scope.Scope))
-      )
+      const scopes = [home, fiber.context].flatMap((context) => Option.toArray(Context.getOption(context, Scope.Scope)))
       const groups = [...new Set(scopes)].map((scope) =>
         cached(this.byScope, scope, () => new WorkerGroup(node, scope))
       )
@@ -67,7 +65,7 @@ export class Workers {
     const { maxAttempts, name } = options
     const queue = targetOf(node, Queue, name)
     return Effect.uninterruptibleMask((restore) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const fiber = yield* withFiber(Effect.succeed)
         const groups = this.byFiber.get(fiber) ?? []
         const isHeld = () => groups.some((group) => group.isHeld)
@@ -107,7 +105,7 @@ export class Workers {
       this.inTurn(claim.queue.id, claim.wait),
       (taken) =>
         taken === null
-          ? Effect.zipRight(Effect.forEach(groups, (group) => group.awaitOpen), wait)
+          ? Effect.andThen(Effect.forEach(groups, (group) => group.awaitOpen), wait)
           : Effect.succeed(taken)
     )
     const next = wasEmpty ? wait : Effect.flatMap(claim.once, (taken) => taken === null ? wait : Effect.succeed(taken))
@@ -116,7 +114,7 @@ export class Workers {
 
   private inTurn<A, E>(name: string, wait: Effect.Effect<A, E>): Effect.Effect<A, E> {
     const join = Effect.sync(() => {
-      const idle = cached(this.idle, name, () => ({ count: 0, turn: Effect.unsafeMakeSemaphore(1) }))
+      const idle = cached(this.idle, name, () => ({ count: 0, turn: Semaphore.makeUnsafe(1) }))
       idle.count++
       return idle
     })
@@ -138,9 +136,9 @@ export class Workers {
     exit: Exit.Exit<unknown, unknown>,
     { fatalIn, retryDelay }: TakeOptions
   ) {
-    if (Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)) return release(queue, taken)
+    if (Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)) return release(queue, taken)
     const { attempt, id, key, lease } = taken
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const fatal = Exit.isFailure(exit) ? omissionIn(exit.cause) ?? fatalIn?.(exit.cause) : undefined
       const message = Exit.isFailure(exit)
         ? {
@@ -150,7 +148,7 @@ export class Workers {
         }
         : { outcome: "success" as const, cause: "", delay: 0 }
       yield* loop.settle({ key, lease, ...message }, this.settings.lease)
-    }).pipe(Effect.catchAll((error) => {
+    }).pipe(Effect.catch((error) => {
       const text = `the queue ${queue.id} may not know the outcome of its item ${id}, and then repeats it`
       return Effect.sync(() => queue.node.env.tasks.warn(`queue ${queue.id}`, text, Cause.fail(error)))
     }))

@@ -3,7 +3,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { createHash } from "node:crypto"
 import { reply } from "../../../../actor/declare/Actor.js"
-import { servicesOf } from "../../../../edition/Queues.js"
 import type { Attachment, Ground } from "../../../actors/internal/attachments.js"
 import { inboxOf } from "../../../actors/internal/calls/Inbox.js"
 import type { Node } from "../../../actors/internal/node.js"
@@ -15,12 +14,13 @@ import { Queue, type Self, type State } from "./declaration.js"
 import { listItems } from "./listing.js"
 import { offer, withSchema } from "./offers.js"
 import { ReadAhead } from "./ReadAhead.js"
+import { servicesOf } from "./services.js"
 import type { Settings } from "./settings.js"
 import { Step } from "./Step.js"
 import { Suspects } from "./Suspects.js"
 import { Workers } from "./Workers.js"
 
-class CurrentGround extends Context.Tag("synod/ActorQueues/Ground")<CurrentGround, Ground>() {}
+class CurrentGround extends Context.Service<CurrentGround, Ground>()("synod/ActorQueues/Ground") {}
 
 /**
  * The receipts of the SQL inbox know an item by its position, and they can outlast the queue: after a purge, or beside the store
@@ -63,10 +63,10 @@ export const behaviorOf = (settings: Settings) => {
       Offer: (state, message) => answer(state, (step) => step.offer(message)),
       Take: (state, message) => answer(state, (step) => step.take(message)),
       Renew: (state, message) =>
-        answer(state, (step) => Effect.zipLeft(step.renew(message), new Suspects(self.collections).excuse(message))),
+        answer(state, (step) => Effect.tap(step.renew(message), new Suspects(self.collections).excuse(message))),
       Settle: (state, message) => answer(state, (step) => step.settle(message)),
       SettleAndTake: (state, message) =>
-        answer(state, (step) => Effect.zipRight(step.settle(message), step.take(message))),
+        answer(state, (step) => Effect.andThen(step.settle(message), step.take(message))),
       NoteCallee: (state, message) => answer(state, (step) => step.noteCallee(message)),
       Withdraw: (state, message) => answer(state, (step) => step.withdraw(message)),
       RetryItem: (state, message) => Effect.map(run(self, state, (step) => step.retry(message)), ({ next }) => next),

@@ -18,7 +18,7 @@ const Waiter = Schema.NullOr(Schema.Struct({ execution: Text, deferred: Text, is
 
 const Item = Schema.Struct({
   id: Text,
-  status: Schema.Literal("delayed", "ready", "leased", "done", "failed"),
+  status: Schema.Literals(["delayed", "ready", "leased", "done", "failed"]),
   /** Its place in the queue, which it keeps through its attempts. */
   position: Int,
   /** The number of its last lease, or 0. Positions and leases come from one counter. */
@@ -71,7 +71,7 @@ export class Offer extends Request("Offer", {
     waiter: Waiter,
     digest: Schema.optional(Text)
   },
-  success: Schema.Union(Flag, Text)
+  success: Schema.Union([Flag, Text])
 }) {}
 /** If no item is ready, the next one comes with an event after `event`. */
 const Taken = Schema.Struct({ taken: Schema.NullOr(Lease), event: Num })
@@ -80,7 +80,7 @@ export class Take extends Request("Take", { payload: { maxAttempts: Num }, succe
 /** An item is `lost` if it has ended, or has gone to another worker. The execution is told of a `trouble`. */
 export class Renew extends Request("Renew", {
   payload: { key: Text, lease: Int, trouble: Schema.optional(Text), isFailing: Flag },
-  success: Schema.Literal("held", "withdrawn", "lost")
+  success: Schema.Literals(["held", "withdrawn", "lost"])
 }) {}
 /** The worker of the item at this position is about to call an actor. */
 export class NoteCallee extends Request("NoteCallee", {
@@ -93,7 +93,7 @@ export class Withdraw extends Request("Withdraw", { payload: { key: Text, id: Te
 const ending = {
   key: Text,
   lease: Int,
-  outcome: Schema.Literal("success", "failure", "interruption"),
+  outcome: Schema.Literals(["success", "failure", "interruption"]),
   cause: Text,
   delay: Num
 }

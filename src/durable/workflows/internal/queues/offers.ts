@@ -3,13 +3,12 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { withFiber } from "../../../../actor/internal/fiber.js"
-import type { OfferOptions } from "../../../../edition/stores.js"
-import { CaptureDefects, isInterruptible } from "../../../../edition/Workflows.js"
 import { call, targetOf } from "../../../actors/internal/calls/calls.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { runningOrigin } from "../../../actors/internal/step/Origin.js"
+import { CaptureDefects, isInterruptible } from "../effectWorkflows.js"
 import { keys, queuePrefix } from "../execution/data.js"
 import { jsonWithin } from "../exits.js"
 import { inBody } from "../methods.js"
@@ -18,16 +17,17 @@ import { persistently } from "../retries.js"
 import { nested, watched } from "../run/operations.js"
 import { sceneOf } from "../run/Run.js"
 import { maxValueBytesOf } from "../settings.js"
+import type { OfferOptions } from "../stores.js"
 import { ask } from "./calls.js"
 import { Offer, Queue, Withdraw } from "./declaration.js"
 import { uniqueIdOf } from "./owners.js"
 
 /** The offer that a fiber makes. Effect gives a store only the encoded item, and takes no id from it. */
-class CurrentOffer extends Context.Tag("synod/ActorQueues/Offer")<CurrentOffer, {
+class CurrentOffer extends Context.Service<CurrentOffer, {
   readonly schema: unknown
   /** Set if the queue has chosen the id. */
   id?: string
-}>() {}
+}>()("synod/ActorQueues/Offer") {}
 
 export const withSchema = <E, R>(effect: Effect.Effect<string, E, R>, schema: unknown): Effect.Effect<string, E, R> =>
   Effect.suspend(() => {

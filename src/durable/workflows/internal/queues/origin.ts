@@ -1,7 +1,6 @@
 /** Gives the calls that a worker makes to actors their automatic keys. They are the same in each attempt at an item. */
 import * as Effect from "effect/Effect"
 import { withFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
 import type { Target } from "../../../actors/internal/calls/calls.js"
 import { mayOnlyRead } from "../../../actors/internal/calls/openTransactions.js"
 import { Refused } from "../../../actors/internal/errors.js"
@@ -21,7 +20,7 @@ export const originOfItem = (queue: Target, item: Lease): Origin => {
   const store = (callee: FirstCallee, timeout: number) =>
     withFiber((fiber) => {
       // a call inside a SQL transaction changes nothing, and the queue would refuse a change too
-      if (position === undefined || mayOnlyRead(Fibers.contextOf(fiber))) return Effect.void
+      if (position === undefined || mayOnlyRead(fiber.context)) return Effect.void
       return Effect.mapBoth(ask(queue, new NoteCallee({ key, position, callee }), { timeout }), {
         onSuccess: () => {
           stored = withCallee(stored, callee)

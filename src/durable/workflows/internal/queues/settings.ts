@@ -1,5 +1,6 @@
 /** The options of the queues, and their defaults. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
+import { clampedMillis } from "../../../../fibers/clamping.js"
 import { assertKnown } from "../../../actors/internal/stores/options.js"
 
 /**
@@ -10,12 +11,12 @@ import { assertKnown } from "../../../actors/internal/stores/options.js"
  */
 export interface Options {
   /** An item goes to another worker if its worker has not reached the queue for this time. Defaults to 30 seconds. */
-  readonly lease?: Duration.DurationInput | undefined
+  readonly lease?: Duration.Input | undefined
   /**
    * A queue forgets the id of an item this long after its end, and then takes that id again. By default it never forgets an id that
    * you have chosen.
    */
-  readonly retention?: Duration.DurationInput | undefined
+  readonly retention?: Duration.Input | undefined
   /** A queue with this many unfinished items refuses further ones. Defaults to 100,000. */
   readonly maxItems?: number | undefined
 }
@@ -29,7 +30,7 @@ export interface Settings extends Readonly<Record<keyof Options, number>> {
 /** Throws a `RangeError` for an unknown or invalid option. */
 export const settingsOf = (options: Options): Settings => {
   const { lease = "30 seconds", maxItems = 100_000, retention = "7 days" } = options
-  const settings = { lease: Duration.toMillis(lease), retention: Duration.toMillis(retention), maxItems }
+  const settings = { lease: clampedMillis(lease), retention: clampedMillis(retention), maxItems }
   assertKnown("queues", options, Object.keys(settings))
   for (const [name, value] of Object.entries(settings)) {
     if (Number.isFinite(value) && value >= 1) continue

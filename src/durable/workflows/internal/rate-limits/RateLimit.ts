@@ -28,7 +28,7 @@ const State = Schema.Struct({ used: Finite, refilledAt: Finite, resetsAt: Finite
 type State = typeof State.Type
 
 /** The time of day of the actor's host. */
-export class Now extends Context.Tag("synod/ActorRateLimits/Now")<Now, Effect.Effect<number>>() {}
+export class Now extends Context.Service<Now, Effect.Effect<number>>()("synod/ActorRateLimits/Now") {}
 
 /** A key in steady use is not deleted between its calls. */
 const idleMillis = 60_000

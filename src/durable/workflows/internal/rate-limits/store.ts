@@ -4,9 +4,6 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { Success } from "../../../../actor/Actor.js"
 import { withFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { servicesOf } from "../../../../edition/RateLimits.js"
-import type { RateLimitStore } from "../../../../edition/stores.js"
 import type { Attachment, Ground } from "../../../actors/internal/attachments.js"
 import { call, targetOf } from "../../../actors/internal/calls/calls.js"
 import type { Node } from "../../../actors/internal/node.js"
@@ -14,7 +11,9 @@ import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { outsideOfLoops } from "../../../actors/internal/step/Rounds.js"
 import { keyless } from "../run/calls.js"
 import { sceneOf } from "../run/Run.js"
+import type { RateLimitStore } from "../stores.js"
 import { CoolDown, FixedWindow, Now, RateLimit, TokenBucket } from "./RateLimit.js"
+import { servicesOf } from "./services.js"
 
 const nowAt = ({ mode }: Ground, { env }: Node): number => mode.readTime(() => env.time.now()) ?? 0
 
@@ -24,7 +23,7 @@ const storeOn = (ground: Ground): RateLimitStore => {
     Effect.flatMap(ground.node, (node) =>
       withFiber((fiber) => {
         const scene = sceneOf(fiber)
-        const origin = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
+        const origin = Option.getOrUndefined(Context.getOption(fiber.context, CurrentOrigin))
         const message = messageOf(scene?.within?.key ?? "")
         const target = targetOf(node, RateLimit, `${message._tag}/${key}`)
         const once = call(target, message, "ask", undefined) as Effect.Effect<Success<CoolDown>, Error> // its Schema has decoded it

@@ -8,11 +8,16 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { hasChildren, hasFinalizers } from "../../../../edition/Finalizers.js"
-import { surrounded } from "../../../../edition/Surroundings.js"
+import { hasChildren, hasFinalizers } from "../../../../fibers/Finalizers.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { interrupt } from "../../../../fibers/resumption.js"
+import { surrounded } from "../../../../fibers/Surroundings.js"
+import { briefOf } from "../../../actors/internal/errors.js"
+import { CurrentOrigin, type Origin } from "../../../actors/internal/step/Origin.js"
+import { outsideOfLoops } from "../../../actors/internal/step/Rounds.js"
 import {
   abandon,
   CaptureDefects,
@@ -28,10 +33,7 @@ import {
   watchingKeys,
   WorkflowEngine,
   WorkflowInstance
-} from "../../../../edition/Workflows.js"
-import { briefOf } from "../../../actors/internal/errors.js"
-import { CurrentOrigin, type Origin } from "../../../actors/internal/step/Origin.js"
-import { outsideOfLoops } from "../../../actors/internal/step/Rounds.js"
+} from "../effectWorkflows.js"
 import type { Registration } from "../Engine.js"
 import { entryOf, keys, withChildren } from "../execution/data.js"
 import { executionIdOf, maxKeyLength } from "../execution/ids.js"
@@ -54,7 +56,7 @@ import { CurrentScene, type Run, sceneOf, scopeOf } from "./Run.js"
 import { guardScopeOf } from "./scopes.js"
 import { Time } from "./Time.js"
 
-const isInterruption = (exit: AnyExit): boolean => exit._tag === "Failure" && Cause.isInterruptedOnly(exit.cause)
+const isInterruption = (exit: AnyExit): boolean => exit._tag === "Failure" && Cause.hasInterruptsOnly(exit.cause)
 
 const isOfBody = (fiber: AnyFiber | undefined): boolean => fiber === undefined || sceneOf(fiber)?.within === undefined
 
@@ -100,13 +102,13 @@ export class Body {
         unknown
       > // it has these services
     })
-    const whole = Effect.mapInputContext(
+    const whole = Effect.updateContext(
       surrounded(counted, { services, tasks }),
       (own: Context.Context<never>) => Context.merge(own, context)
     )
     return Effect.suspend(() => {
       tasks.pending++
-      return Effect.map(Effect.fork(Effect.interruptible(whole)), (fiber) => void this.fibers.push(fiber))
+      return Effect.map(Microtask.forkChild(Effect.interruptible(whole)), (fiber) => void this.fibers.push(fiber))
     })
   }
 
@@ -114,9 +116,9 @@ export class Body {
     const { registration: { body, workflow }, run, run: { history, setup: { instance } } } = this
     const misfit = (cause: Cause.Cause<unknown>) =>
       run.halt({ _tag: "Block", cause: `its payload does not fit the Schema of this release: ${briefOf(cause)}` })
-    const payload = Effect.catchAllCause(Effect.suspend(() => decodePayload(workflow, history.payload)), misfit)
+    const payload = Effect.catchCause(Effect.suspend(() => decodePayload(workflow, history.payload)), misfit)
     const main = Effect.flatMap(payload, (decoded) => {
-      run.mainFiber = Fibers.current()
+      run.mainFiber = Fiber.getCurrent()
       const whole = body(decoded as object, instance.executionId) // its Schema is a struct
       const scoped = withFiber((fiber) => {
         run.scope = scopeOf(fiber)
@@ -152,15 +154,15 @@ export class Body {
     const onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {
       observer.onFailure(fiber, cause)
       retries.onFailure(fiber, cause)
-      const isUnwinding = this.run.isEnding && fiber === this.run.mainFiber && Cause.isInterrupted(cause)
-      if (isUnwinding && Cause.isDie(cause)) this.finalizerFailure = cause
+      const isUnwinding = this.run.isEnding && fiber === this.run.mainFiber && Cause.hasInterrupts(cause)
+      if (isUnwinding && Cause.hasDies(cause)) this.finalizerFailure = cause
     }
     let guarded: Context.Context<never> | undefined
     const onOperation = (fiber: AnyFiber): void => {
       observer.onOperation(fiber)
       watchRetries(fiber)
-      if (!setup.link.isAhead || Fibers.contextOf(fiber) === guarded) return
-      guarded = Fibers.contextOf(fiber)
+      if (!setup.link.isAhead || fiber.context === guarded) return
+      guarded = fiber.context
       guardScopeOf(fiber)
     }
     const { executionId } = setup.instance
@@ -192,14 +194,14 @@ export class Body {
    */
   private beforeUnwinding(exit: AnyExit): Effect.Effect<void> {
     const { run } = this
-    if (exit._tag === "Success" && !hasFinalizers(run.scope!) && !hasChildren(Fibers.current()!)) return Effect.void // the body's fiber runs this
+    if (exit._tag === "Success" && !hasFinalizers(run.scope!) && !hasChildren(Fiber.getCurrent()!)) return Effect.void // the body's fiber runs this
     if (run.setup.link.isAhead) return Effect.flatMap(run.awaitDurable(), () => this.beforeUnwinding(exit))
     if (exit._tag === "Success" || !run.isRunning) return Effect.void
     const stop = this.stopFor(exit)
     // an interruption goes before a defect, so no next run comes
     if (stop === undefined || (stop._tag !== "Suspend" && run.course === "interrupted")) return Effect.void
     if (stop._tag === "Suspend") this.markSuspended(exit.cause)
-    return Effect.async((resume) => {
+    return Microtask.callback((resume) => {
       this.exit = exit
       this.unwind = () => resume(Effect.void)
       run.wake()
@@ -229,9 +231,9 @@ export class Body {
     const block = blockFor(exit.cause)
     if (block !== undefined) return block
     if (Context.get(annotations, SuspendOnFailure)) {
-      return { _tag: "Suspend", failure: failureText(exit.cause, this.run.detail), isDefect: Cause.isDie(exit.cause) }
+      return { _tag: "Suspend", failure: failureText(exit.cause, this.run.detail), isDefect: Cause.hasDies(exit.cause) }
     }
-    return !Context.get(annotations, CaptureDefects) && Cause.isDie(exit.cause)
+    return !Context.get(annotations, CaptureDefects) && Cause.hasDies(exit.cause)
       ? { _tag: "Crash", cause: exit.cause }
       : undefined
   }
@@ -257,7 +259,7 @@ export class Body {
     if (ending !== undefined) {
       const isOwn = exit?._tag === "Failure" && !ending.isInterrupted && !isInterruption(exit)
       const undecoded = () => Effect.succeed(exitOf(ending.exit))
-      const stored = Effect.catchAllCause(decodeResult(workflow, ending.exit), undecoded)
+      const stored = Effect.catchCause(decodeResult(workflow, ending.exit), undecoded)
       return Effect.map(isOwn ? Effect.succeed(exit) : stored, (decided) => [decided, ending.exit])
     }
     return Effect.tap(
@@ -280,7 +282,7 @@ export class Body {
     const { run, run: { setup: { instance } } } = this
     const main = this.fibers[0]!
     run.enter({ _tag: "Closing" })
-    return this.fork(Effect.gen(this, function*() {
+    return this.fork(Effect.gen({ self: this }, function*() {
       const [exit, text] = yield* this.decide(isInterrupted)
       if (run.isAbandoned) return
       run.enter({ _tag: "Ending" })
@@ -291,12 +293,12 @@ export class Body {
       const isCutOff = this.exit === undefined
       instance.interrupted = isInterrupted
       instance.suspended = false
-      Fibers.interrupt(main)
+      interrupt(main)
       this.unwind()
       run.wake()
-      yield* Fibers.exitOf(main)
+      yield* Microtask.awaitFiber(main)
       const own = this.exit
-      const defect = own?._tag === "Failure" && Cause.isDie(own.cause) ? own.cause : this.finalizerFailure
+      const defect = own?._tag === "Failure" && Cause.hasDies(own.cause) ? own.cause : this.finalizerFailure
       if (isCutOff && defect !== undefined) run.reports.onFailedFinalizer("finalizer", defect)
       if (exit._tag === "Failure" && run.items.size > 0) {
         yield* run.busy(run.withdrawItems)
@@ -305,10 +307,10 @@ export class Body {
       for (const key of run.history.childrenAtEnding) yield* run.ask(key, "wait", null, undefined)
       run.bursts.begin("driver")
       const closed = yield* Effect.exit(Scope.close(instance.scope, exit))
-      const isClean = closed._tag === "Success" || !Cause.isDie(closed.cause)
+      const isClean = closed._tag === "Success" || !Cause.hasDies(closed.cause)
       if (!isClean) run.reports.onFailedFinalizer("compensation", closed.cause)
       const [, last] = isClean ? [exit, text] : yield* this.encoded(
-        Exit.failCause(exit._tag === "Success" ? closed.cause : Cause.sequential(exit.cause, closed.cause))
+        Exit.failCause(exit._tag === "Success" ? closed.cause : Cause.combine(exit.cause, closed.cause))
       )
       const status = isSuccess(last) ? "succeeded" : isClean && isInterruption(exit) ? "interrupted" : "failed"
       if (!run.isAbandoned) run.enter({ _tag: "Ended", outcome: { status, exit: last } })
@@ -347,12 +349,12 @@ export class Body {
     // a detached fiber may be waiting for a write that will not come
     if (phase._tag === "Ended") return run.setup.link.isAhead ? Effect.sync(() => run.interruptWaits()) : Effect.void
     const ends = Effect.suspend(() => {
-      for (const fiber of fibers) Fibers.interrupt(fiber)
+      for (const fiber of fibers) interrupt(fiber)
       run.interruptWaits()
       this.unwind()
-      return Effect.forEach(fibers, Fibers.exitOf, { discard: true })
+      return Effect.forEach(fibers, Microtask.awaitFiber, { discard: true })
     })
     // a scope that is being closed must learn of it before its next finalizer begins
-    return phase._tag === "Ending" ? Effect.zipRight(release(instance), ends) : Effect.zipRight(ends, release(instance))
+    return phase._tag === "Ending" ? Effect.andThen(release(instance), ends) : Effect.andThen(ends, release(instance))
   })
 }

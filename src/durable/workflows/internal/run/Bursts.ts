@@ -5,12 +5,11 @@
 import * as Cause from "effect/Cause"
 import * as Exit from "effect/Exit"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { interruptorsOf } from "../../../../edition/Workflows.js"
+import { interruptorsOf } from "../effectWorkflows.js"
 
 /** Effect 3 makes the exit of a branch the value of its fiber. */
 const hasEndedInFailure = (fiber: AnyFiber | undefined): boolean => {
-  const exit = fiber && Fibers.poll(fiber)
+  const exit = fiber && fiber.pollUnsafe()
   const own: unknown = exit?._tag === "Success" ? exit.value : exit
   return Exit.isExit(own) && own._tag === "Failure"
 }
@@ -57,7 +56,7 @@ export class Bursts {
 
   onOperation(fiber: AnyFiber): void {
     if (fiber === this.last) return
-    const id = Fibers.idOf(fiber)
+    const id = fiber.id
     this.last = fiber
     this.active.add(id)
     this.youngest = Math.max(this.youngest, id)
@@ -68,9 +67,9 @@ export class Bursts {
    * others are interrupted in its name. That of a race or a timeout wakes up first, or has a branch that has succeeded.
    */
   onFailure(fiber: AnyFiber, cause: Cause.Cause<unknown>): void {
-    if (!Cause.isInterruptedOnly(cause)) {
+    if (!Cause.hasInterruptsOnly(cause)) {
       this.failed = fiber
-      this.hasDied = Cause.isDie(cause)
+      this.hasDied = Cause.hasDies(cause)
       return
     }
     if (this.interrupted.has(fiber)) return

@@ -1,7 +1,7 @@
 /** Notes which step each compensation undoes, and how it ends. After a retry, it skips those that have succeeded. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import { type Finalizer, intercept } from "../../../../edition/Finalizers.js"
+import { type Finalizer, intercept } from "../../../../fibers/Finalizers.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
 import { type Compensation, isSleep, keys, queuePrefix } from "../execution/data.js"
 import type { Trace } from "./History.js"
@@ -79,7 +79,7 @@ export class Compensations {
               undoes: isCompensation && exit._tag === "Failure",
               results: this.turnsSince(taken).map((turn) => this.positionOf(turn)),
               hasCalls: origin.keys.length > calls,
-              hasFailed: result._tag === "Failure" && Cause.isDie(result.cause)
+              hasFailed: result._tag === "Failure" && Cause.hasDies(result.cause)
             })
           ))
       })

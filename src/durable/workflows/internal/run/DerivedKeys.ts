@@ -2,7 +2,7 @@
  * Refuses an `Activity.idempotencyKey` that other work of the execution already has. Effect derives the key from its argument, and
  * not from the activity. The payments `pay ann` and `pay bob` could thus share a key, and their provider would ignore the second.
  */
-import * as Fibers from "../../../../edition/Fibers.js"
+import * as Fiber from "effect/Fiber"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { roundsAround } from "../../../actors/internal/step/Rounds.js"
 import { entryOf, queuePrefix, quote } from "../execution/data.js"
@@ -27,7 +27,7 @@ export class DerivedKeys {
     // Effect derives the id of a queue item in this way, and a second use of one gets the first result
     if (argument.startsWith(queuePrefix) || !history.hasPresentRules) return
 
-    const fiber = Fibers.current()! // a fiber derives the key
+    const fiber = Fiber.getCurrent()! // a fiber derives the key
     const within = sceneOf(fiber)?.within
     const refuse = (cause: string): void => {
       if (!run.refusesDoubtsIn(within)) return

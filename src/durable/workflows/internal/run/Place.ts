@@ -1,5 +1,6 @@
 /** What a run needs from the attempt of its job. Without one, as in a dry run, nothing limits the run, and nobody hears of it. */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { Attempt } from "../../../actors/internal/jobs/Attempt.js"
 import { type Diagnosis, noteObstacle } from "../../../actors/internal/jobs/Job.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
@@ -17,7 +18,7 @@ export const placeOf = (origin: Origin | undefined) => {
       return slot?.isHeld ?? true
     },
     /** Use it only without a slot. The end of the attempt also ends this wait. */
-    acquireSlot: Effect.async<void>((resume) => slot!.acquire("returning", () => resume(Effect.void))),
+    acquireSlot: Microtask.callback<void>((resume) => slot!.acquire("returning", () => resume(Effect.void))),
     releaseSlot: () => slot?.release(),
     /** True if the partition is moving to another host, or the node shuts down. No further activity should then begin here. */
     get isLeaving(): boolean {

@@ -10,7 +10,7 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { CaptureDefects, SuspendOnFailure } from "../../../../edition/Workflows.js"
+import { CaptureDefects, SuspendOnFailure } from "../effectWorkflows.js"
 import { entryOf, isChild, isItem, isSleep, keys } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import type { Bursts } from "./Bursts.js"

@@ -5,8 +5,8 @@
  * Effect gives the branches a copy of the instance, and tells the engine nothing else. So the instance gets a getter, whose value
  * the copy keeps.
  */
-import * as Fibers from "../../../../edition/Fibers.js"
-import { countFinalizers, type Instance } from "../../../../edition/Workflows.js"
+import * as Fiber from "effect/Fiber"
+import { countFinalizers, type Instance } from "../effectWorkflows.js"
 import type { Turn } from "../execution/data.js"
 
 /** The keys of the races around a place in the body, the outermost first. */
@@ -43,9 +43,9 @@ export class Races {
     this.open.set(key, { turn, finalizers: countFinalizers(instance), mustReplay: false })
     const own = this.pathOf(instance)
     this.paths.set(instance, own)
-    beginning.set(Fibers.current()!, [...own, key])
+    beginning.set(Fiber.getCurrent()!, [...own, key])
     const get = (): Path => {
-      const fiber = Fibers.current() ?? this
+      const fiber = Fiber.getCurrent() ?? this
       const path = beginning.get(fiber) ?? own
       beginning.delete(fiber)
       return path

@@ -108,12 +108,12 @@ export class Reports {
     const [{ isGivenUp, name, since }, wait] = [running, this.waits.get(running)]
     if (!this.waits.delete(running)) return
     this.env?.waits.end(wait)
-    const cause = exit?._tag === "Failure" && !Cause.isInterruptedOnly(exit.cause) ? exit.cause : undefined
+    const cause = exit?._tag === "Failure" && !Cause.hasInterruptsOnly(exit.cause) ? exit.cause : undefined
     const outcome: ActivityOutcome = isGivenUp || (stored ?? cause) === undefined
       ? "interrupted"
       : stored !== undefined && isSuccess(stored)
       ? "success"
-      : (stored === undefined ? Cause.isDie(cause!) : hasDefects(stored))
+      : (stored === undefined ? Cause.hasDies(cause!) : hasDefects(stored))
       ? "defect"
       : "failure"
     this.metrics?.onActivity(name, outcome, this.run.setup.now() - since)
@@ -158,8 +158,8 @@ export class Reports {
 
   /** Each defect is logged, because somebody may have to repair each of these executions. */
   onFailure(cause: Cause.Cause<unknown>): void {
-    if (this.env === undefined || Cause.isInterruptedOnly(cause)) return
-    if (Cause.isDie(cause)) {
+    if (this.env === undefined || Cause.hasInterruptsOnly(cause)) return
+    if (Cause.hasDies(cause)) {
       this.log(`${this.subject} has died of a defect, so its compensations run: ${detailOfCause(cause)}`)
     } else this.env.tasks.warn(`failure ${this.workflow}`, `${this.subject} has failed: ${detailOfCause(cause)}`)
   }

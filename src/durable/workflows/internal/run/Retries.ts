@@ -5,8 +5,10 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { iterationOf } from "../../../../edition/Loops.js"
+import { errorsOf } from "../../../../fibers/Causes.js"
+import { iterationOf } from "../../../../fibers/Loops.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { interrupt } from "../../../../fibers/resumption.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import { RetryWatch } from "../RetryWatch.js"
 import type { Begun, Reports, Streak } from "./Reports.js"
@@ -38,7 +40,7 @@ export class Retries {
   /** The loops that are in an attempt, or in the sleep after one. */
   get streaks(): ReadonlyArray<Streak> {
     return [...this.loops].flatMap(([fiber, loop]) =>
-      loop.wake !== undefined || iterationOf(Fibers.contextOf(fiber)) === loop.iteration ? [loop] : []
+      loop.wake !== undefined || iterationOf(fiber.context) === loop.iteration ? [loop] : []
     )
   }
 
@@ -61,33 +63,33 @@ export class Retries {
   readonly onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {
     this.watch.onFailure(fiber, cause)
     const loop = this.loops.get(fiber)
-    if (loop !== undefined && iterationOf(Fibers.contextOf(fiber)) === loop.iteration) loop.failure = cause
+    if (loop !== undefined && iterationOf(fiber.context) === loop.iteration) loop.failure = cause
   }
 
   /** Lets an interruption shorten the sleep between two attempts, which may take hours. */
   sleep(fiber: AnyFiber, sleep: Effect.Effect<void>): Effect.Effect<void> {
     const loop = this.loops.get(fiber)
-    if (loop === undefined || loop.hasSlept || iterationOf(Fibers.contextOf(fiber)) === loop.iteration) return sleep
+    if (loop === undefined || loop.hasSlept || iterationOf(fiber.context) === loop.iteration) return sleep
     loop.hasSlept = true
     this.countFailure(loop)
     if (this.isEnded && this.run.isRunning) return Effect.void
     // a race could not interrupt its loser in an uninterruptible region
     return Effect.acquireUseRelease(
-      Effect.fork(Effect.interruptible(sleep)),
+      Microtask.forkChild(Effect.interruptible(sleep)),
       (timer) => {
-        loop.wake = () => Fibers.interrupt(timer)
-        return Effect.asVoid(Fibers.exitOf(timer))
+        loop.wake = () => interrupt(timer)
+        return Effect.asVoid(Microtask.awaitFiber(timer))
       },
       (timer) =>
         Effect.sync(() => {
           loop.wake = undefined
-          Fibers.interrupt(timer)
+          interrupt(timer)
         })
     )
   }
 
   private countFailure(loop: Loop): void {
-    const [error] = Cause.failures(loop.failure ?? Cause.empty)
+    const [error] = errorsOf(loop.failure ?? Cause.empty)
     if (error === undefined) return
     Object.assign(loop, { count: loop.count + 1, error: briefOf(error), isCounted: true })
     this.run.reports.onRetry(loop.name, loop.count, error)

@@ -2,21 +2,23 @@
  * A run: one pass through a workflow's body, from its beginning. The fibers of the body ask their questions here, and wait in
  * place. The `Driver` decides when each gets its answer, and when the run ends.
  */
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Requests from "../../../../edition/Requests.js"
-import type { TaskCounts } from "../../../../edition/Surroundings.js"
-import { cancellable } from "../../../../edition/Waits.js"
-import type { Instance } from "../../../../edition/Workflows.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Requests from "../../../../fibers/Requests.js"
+import { interrupt } from "../../../../fibers/resumption.js"
+import type { TaskCounts } from "../../../../fibers/Surroundings.js"
+import { cancellable } from "../../../../fibers/Waits.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
 import { Rounds } from "../../../actors/internal/step/Rounds.js"
 import { type Detail, details } from "../defects.js"
+import type { Instance } from "../effectWorkflows.js"
 import { type Entry, entryOf, isChild, isItem, keys, type Turn, workflowIn } from "../execution/data.js"
 import { type AnyExit, isSuccess } from "../exits.js"
 import { Bursts } from "./Bursts.js"
@@ -57,14 +59,14 @@ export interface Scene {
   readonly within: Running | undefined
 }
 
-export class CurrentScene extends Context.Tag("synod/ActorWorkflows/Scene")<CurrentScene, Scene>() {}
+export class CurrentScene extends Context.Service<CurrentScene, Scene>()("synod/ActorWorkflows/Scene") {}
 Requests.addService(CurrentScene)
 
 export const sceneOf = (fiber: AnyFiber): Scene | undefined =>
-  Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentScene))
+  Option.getOrUndefined(Context.getOption(fiber.context, CurrentScene))
 
 export const scopeOf = (fiber: AnyFiber): Scope.Scope | undefined =>
-  Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), Scope.Scope))
+  Option.getOrUndefined(Context.getOption(fiber.context, Scope.Scope))
 
 export class Run {
   /** Only `enter` changes it. */
@@ -191,7 +193,7 @@ export class Run {
   }
 
   /** Waits until something happens. Only the driver may do so. */
-  readonly nextChange: Effect.Effect<void> = Effect.async((resume) => {
+  readonly nextChange: Effect.Effect<void> = Microtask.callback((resume) => {
     if (this.isDirty) resume(Effect.void)
     else this.onWake = () => resume(Effect.void)
   })
@@ -216,7 +218,7 @@ export class Run {
         resume(Effect.interrupt)
         return Effect.void
       }
-      this.parked.set(resume, Fibers.current())
+      this.parked.set(resume, Fiber.getCurrent())
       const withdraw = register((value) => this.parked.delete(resume) && resume(Effect.succeed(value)))
       this.wake()
       return Effect.sync(() => {
@@ -232,10 +234,10 @@ export class Run {
    * skip the activity in a finalizer. Effect 3 interrupts even the children of such a fiber. Only the end of the run cuts it off.
    */
   shielded<A, R>(work: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> {
-    return Effect.flatMap(Effect.forkDaemon(Effect.interruptible(work)), (fiber) =>
+    return Effect.flatMap(Microtask.forkDetach(Effect.interruptible(work)), (fiber) =>
       Effect.ensuring(
         Effect.flatMap(this.park<Effect.Effect<A>>((answer) => void fiber.addObserver(answer)), (exit) => exit),
-        Effect.suspend(() => (Fibers.interrupt(fiber), Fibers.exitOf(fiber)))
+        Effect.suspend(() => (interrupt(fiber), Microtask.awaitFiber(fiber)))
       ))
   }
 
@@ -255,7 +257,7 @@ export class Run {
 
   /** Interrupts only the fibers that wait for the engine, as Effect's own engines do at a suspension. */
   interruptWaiters(): void {
-    for (const fiber of this.parked.values()) if (fiber !== undefined) Fibers.interrupt(fiber)
+    for (const fiber of this.parked.values()) if (fiber !== undefined) interrupt(fiber)
   }
 
   /** Runs code of the engine on a fiber of the body. It keeps the run in memory, and a replay need not repeat its delays. */
@@ -265,7 +267,7 @@ export class Run {
         this.busyCount += count
         this.wake()
       })
-    const work = () => Effect.zipRight(this.awaitDurable(), Effect.withClock(effect, this.realClock!))
+    const work = () => Effect.andThen(this.awaitDurable(), Effect.provideService(effect, Clock.Clock, this.realClock!))
     return Effect.acquireUseRelease(add(1), work, () => add(-1))
   }
 
@@ -286,7 +288,7 @@ export class Run {
       this.busyCount + tasks.pending === 0
     return isAlone && this.isCalm && this.isRunning && place.hasSlot && history.interruption === undefined &&
       history.starts.has(key) && turns.taken === history.turns.length && link.isCurrent &&
-      scopeOf(Fibers.current()!) === this.scope // a fiber runs this
+      scopeOf(Fiber.getCurrent()!) === this.scope // a fiber runs this
   }
 
   /** True if the driver has nothing to do before new work begins. */
@@ -325,7 +327,7 @@ export class Run {
     const isFinal = this.isEnding
     return {
       asked: this.turns.taken,
-      isMain: !isFinal && Fibers.current() === this.mainFiber,
+      isMain: !isFinal && Fiber.getCurrent() === this.mainFiber,
       age: Math.round(this.setup.now() - this.beganAt),
       ...races.length > 0 && { races },
       ...isFinal && { isFinal }
@@ -336,7 +338,7 @@ export class Run {
     return {
       within,
       races: this.races.pathOf(instance),
-      isMain: Fibers.current() === (within?.fiber ?? this.mainFiber)
+      isMain: Fiber.getCurrent() === (within?.fiber ?? this.mainFiber)
     }
   }
 

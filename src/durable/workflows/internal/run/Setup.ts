@@ -1,6 +1,6 @@
 /** What a run is given at its beginning. */
-import type { Instance } from "../../../../edition/Workflows.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
+import type { Instance } from "../effectWorkflows.js"
 import type { Engine } from "../Engine.js"
 import type { Link } from "./Link.js"
 import type { Place } from "./Place.js"

@@ -5,17 +5,19 @@
  * A plain sleep gets a name only when it ends or becomes durable. A replay gives that name, at the same turn, to the oldest sleep
  * of the same length. Sleeps of one length end in the order in which they began, so that is the same one.
  */
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
-import * as Clocks from "../../../../edition/Clocks.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { isBetweenTries } from "../../../../edition/Loops.js"
-import { derivedFrom } from "../../../../edition/time/Durations.js"
-import { clockOfBody, WorkflowInstance } from "../../../../edition/Workflows.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import { isBetweenTries } from "../../../../fibers/Loops.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { interrupt } from "../../../../fibers/resumption.js"
+import { derivedFrom } from "../../../../time/Durations.js"
+import { clockOfBody, WorkflowInstance } from "../effectWorkflows.js"
 import { clockPrefix, type Entry, entryOf, keys, plainPrefix, type Turn } from "../execution/data.js"
 import { voidExit } from "../exits.js"
 import type { Cue } from "./History.js"
@@ -38,7 +40,7 @@ interface Sleep {
 }
 
 const turnIn = (scene: Scene, fiber: AnyFiber): Turn | null => {
-  const instance = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), WorkflowInstance))
+  const instance = Option.getOrUndefined(Context.getOption(fiber.context, WorkflowInstance))
   return instance === undefined ? null : scene.run.turnOf(scene, instance)
 }
 
@@ -84,7 +86,7 @@ export class Time {
     return Effect.clockWith((real) => {
       this.run.realClock = real
       const own = clockOfBody(real, (isCertain) => this.read(real, isCertain), (duration) => this.sleep(real, duration))
-      return Effect.withClock(body, derivedFrom(real, own))
+      return Effect.provideService(body, Clock.Clock, derivedFrom(real, own))
     })
   }
 
@@ -99,17 +101,17 @@ export class Time {
    */
   private read(real: Clock.Clock, isCertain: boolean): number | undefined {
     const { moment, run, run: { history, mode, setup: { link }, turns } } = this
-    const fiber = Fibers.current()
+    const fiber = Fiber.getCurrent()
     if (fiber === undefined) return undefined
     const scene = sceneOf(fiber)
     // Effect runs an activity again that has interrupted itself, and the calls of that try repeat those of the last
-    if (scene?.within?.fiber === fiber && isBetweenTries(Fibers.contextOf(fiber))) {
+    if (scene?.within?.fiber === fiber && isBetweenTries(fiber.context)) {
       scene.within.origin.restart()
       run.uses.restart(scene.within)
     }
     if (!this.records(scene)) return undefined
     if (this.reading.moment !== moment) {
-      const [stored, now] = [history.times.get(moment), mode.readTime(() => Clocks.timeOfDay(real))]
+      const [stored, now] = [history.times.get(moment), mode.readTime(() => real.currentTimeMillisUnsafe())]
       if (now === undefined) return undefined
       this.reading = { moment, millis: stored ?? now }
       if (stored === undefined && !turns.isReplaying) {
@@ -123,7 +125,7 @@ export class Time {
 
   private sleep(real: Clock.Clock, duration: Duration.Duration): Effect.Effect<void> {
     const { run } = this
-    const millis = Duration.toMillis(duration)
+    const millis = clampedMillis(duration)
     return withFiber((fiber) => {
       const scene = sceneOf(fiber)
       if (scene?.within !== undefined) return run.retries.sleep(fiber, real.sleep(duration))
@@ -138,7 +140,7 @@ export class Time {
       const begin = Effect.suspend(() => {
         this.pending.add(sleep)
         this.ownKeys.set(key, sleep.beganAt + millis)
-        return Effect.map(Effect.fork(timer), (forked) => void (sleep.timer = forked))
+        return Effect.map(Microtask.forkChild(timer), (forked) => void (sleep.timer = forked))
       })
       const wait = (awaited: string) => Effect.asVoid(run.ask(awaited, "wait", turn, undefined))
       const awaitTurn = () => sleep.name === undefined ? Effect.void : wait(keys.deferred(sleep.name))
@@ -156,7 +158,7 @@ export class Time {
     const wasDue = this.due.delete(sleep)
     this.pending.delete(sleep)
     sleep.timer = undefined
-    if (timer !== undefined && !wasDue) Fibers.interrupt(timer)
+    if (timer !== undefined && !wasDue) interrupt(timer)
   }
 
   private onDue(sleep: Sleep): void {

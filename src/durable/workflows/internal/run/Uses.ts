@@ -6,8 +6,8 @@
  * compensations. The uses inside each of those are counted by themselves, and the history records which name each has got.
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
 import { cached } from "../../../actors/internal/schemas/manifests.js"
 import { isInLoop, type Round, type Rounds, roundsAround } from "../../../actors/internal/step/Rounds.js"
 import { clockPrefix, describeKey, entryOf, isSleep, keys, quote, racePrefix, retryPrefix } from "../execution/data.js"
@@ -180,7 +180,7 @@ export class Uses {
       return this.add(name, site, site.within?.key, attempt)
     }
     const section = this.sectionOf(site)
-    const round = this.rounds.of(Fibers.current()!) // a fiber asks
+    const round = this.rounds.of(Fiber.getCurrent()!) // a fiber asks
     const found = this.findRetried(activity, attempt, site, round)
     const use = typeof found === "object" ? found : this.add(name, site, site.within?.name, attempt)
     if (typeof use === "string") return use
@@ -192,7 +192,7 @@ export class Uses {
       use.latest = { round, from: this.moments++, to: Infinity }
       use.youngestAtEnd = Infinity
       const loop = roundsAround(round).findLast((one) => one.repetitions > 0 && isInLoop(use.round, one.loop))?.loop
-      use.retry = loop && { loop, fiber: Fibers.current()! }
+      use.retry = loop && { loop, fiber: Fiber.getCurrent()! }
       section.unsettledIn(use.round, name).delete(use)
     } else {
       use.isDoubtful = found === "doubtful"
@@ -279,7 +279,7 @@ export class Uses {
   /** `outer` names the activity around it. An execution that has started under the former rules has only the plain names. */
   private add(plain: string, site: Site, outer: string | undefined, attempt: number): Use | string {
     const { bursts, link: { history } } = this
-    const fiber = Fibers.current()! // a fiber asks
+    const fiber = Fiber.getCurrent()! // a fiber asks
     const section = this.sectionOf(site)
     const race = site.races.at(-1)
     const isCounted = section.label === "" && outer === undefined && race === undefined
@@ -320,9 +320,9 @@ export class Uses {
   private follows(last: Use, fiber: AnyFiber, { isMain, within }: Site): boolean {
     const { isPrompted, number } = this.bursts
     if (last.fiber === fiber || (within === undefined && (isPrompted || last.burst === number))) return true
-    const id = Fibers.idOf(fiber)
+    const id = fiber.id
     // a timeout runs its activity on a fiber of its own, which is younger than the one that goes on
-    return id > last.youngestAtEnd || (last.outcome !== "open" && (isMain || id < Fibers.idOf(last.fiber)))
+    return id > last.youngestAtEnd || (last.outcome !== "open" && (isMain || id < last.fiber.id))
   }
 
   private freeName(plain: string): string {

@@ -3,13 +3,16 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { intercept } from "../../../../edition/Finalizers.js"
-import { betweenTries } from "../../../../edition/Loops.js"
-import { wantsTransaction } from "../../../../edition/OpenTransactions.js"
-import type { Services } from "../../../../edition/Surroundings.js"
+import { intercept } from "../../../../fibers/Finalizers.js"
+import { betweenTries } from "../../../../fibers/Loops.js"
+import type { Services } from "../../../../fibers/Surroundings.js"
+import { wantsTransaction } from "../../../../postgres/OpenTransactions.js"
+import { inboxOf, InReceipt } from "../../../actors/internal/calls/Inbox.js"
+import { briefOf } from "../../../actors/internal/errors.js"
+import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import {
   type AnyActivity,
   CaptureDefects,
@@ -19,10 +22,7 @@ import {
   isInterruptible,
   type Result as Returned,
   WorkflowInstance
-} from "../../../../edition/Workflows.js"
-import { inboxOf, InReceipt } from "../../../actors/internal/calls/Inbox.js"
-import { briefOf } from "../../../actors/internal/errors.js"
-import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
+} from "../effectWorkflows.js"
 import { clockPrefix, entryOf, executionIdOfUse, isSleep, keys, type Turn } from "../execution/data.js"
 import { type AnyExit, defectExit, encodeValue, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
 import { isForced, originOfActivity } from "./calls.js"
@@ -41,7 +41,7 @@ const textOf = (run: Run, activity: AnyActivity, exit: AnyExit): Effect.Effect<s
   Effect.suspend(() => {
     const text = textOfExit(exit, run.setup.link.line.maxValueBytes, run.detail)
     return Effect.as(checkExit(activity, exitOf(text)), text)
-  }).pipe(Effect.catchAllCause((cause) => Effect.succeed(defectExit(unstorable(activity, cause)))))
+  }).pipe(Effect.catchCause((cause) => Effect.succeed(defectExit(unstorable(activity, cause)))))
 
 const unstorable = ({ name }: AnyActivity, cause: Cause.Cause<unknown>): string =>
   `the activity ${name} has run, but its result cannot be stored as JSON: ${briefOf(cause)}`
@@ -54,10 +54,10 @@ const executeEncoded = (activity: AnyActivity): Effect.Effect<unknown, unknown, 
     onFailure: (error) =>
       Effect.flatMap(Effect.orDie(encodeValue(Reflect.get(activity, "errorSchema"), error)), Effect.fail),
     onSuccess: (value) =>
-      Effect.catchAllCause(
+      Effect.catchCause(
         encodeValue(Reflect.get(activity, "successSchema"), value),
         (cause) =>
-          Cause.isInterruptedOnly(cause)
+          Cause.hasInterruptsOnly(cause)
             ? Effect.failCause(cause)
             : Effect.die(new BlockingDefect(`${unstorable(activity, cause)}. ${remedy}`))
       )
@@ -81,7 +81,7 @@ const watchCompensations = (run: Run, running: Running): Effect.Effect<void> => 
   let hasCompensation = false
   intercept(instance.scope, (finalizer, isInterruptible) => {
     // `Workflow.addFinalizer` can be interrupted, and a resource has got this Scope from `Workflow.provideScope`
-    if (isInterruptible || scopeOf(Fibers.current()!) === instance.scope) return finalizer // a fiber adds it
+    if (isInterruptible || scopeOf(Fiber.getCurrent()!) === instance.scope) return finalizer // a fiber adds it
     hasCompensation = true
     return (exit) => runsAgain(run, exit) ? Effect.void : finalizer(exit)
   })
@@ -97,7 +97,7 @@ const watchCompensations = (run: Run, running: Running): Effect.Effect<void> => 
 
 /** Returns the work of an activity. With `WithTransaction`, its result commits together with its statements. */
 const encodedOf = (run: Run, activity: AnyActivity, fiber: AnyFiber): Effect.Effect<unknown, unknown, unknown> => {
-  const isInReceipt = Option.isSome(Context.getOption(Fibers.contextOf(fiber), InReceipt))
+  const isInReceipt = Option.isSome(Context.getOption(fiber.context, InReceipt))
   if (isInReceipt && !activity.name.startsWith(clockPrefix)) {
     const place = "SqlInbox.once or an activity with WithTransaction, whose rollback would not erase its result"
     return Effect.die(new Error(`the activity ${activity.name} is inside ${place}. Move it out`))
@@ -137,7 +137,7 @@ const recordsDefects = ({ history: { ending, interruption }, isRunning }: Run): 
 
 /** True if a defect ends this attempt without a result. The next run relies on the activities inside it, so none may be undone. */
 const runsAgain = (run: Run, exit: AnyExit): boolean =>
-  exit._tag === "Failure" && Cause.isDie(exit.cause) && !recordsDefects(run) &&
+  exit._tag === "Failure" && Cause.hasDies(exit.cause) && !recordsDefects(run) &&
   !Context.get(run.setup.instance.workflow.annotations, CaptureDefects)
 
 /** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
@@ -196,7 +196,7 @@ const perform = (
     const assertNoCompensation = watchCompensations(run, running)
     const execute = withFiber((fiber) => (running.fiber = fiber, origin.enter(encodedOf(run, activity, fiber)))).pipe(
       Effect.tap(() => assertWhole(run, running) ?? assertNoCompensation),
-      Effect.catchAllCause((cause) => {
+      Effect.catchCause((cause) => {
         ownExit = Exit.failCause(cause)
         // Effect compares this id with that of the instance around it, to see whether `Activity.retry` handles the failure
         Object.defineProperty(instance, "executionId", { value: asked.instance.executionId })
@@ -210,7 +210,7 @@ const perform = (
     return (mayBeCut ? work : run.shielded(Effect.uninterruptible(work))).pipe(
       Effect.matchCauseEffect({
         onFailure: (cause): Effect.Effect<Stop | undefined> =>
-          isGivenUp() ? record(ownExit!) : Cause.isInterruptedOnly(cause)
+          isGivenUp() ? record(ownExit!) : Cause.hasInterruptsOnly(cause)
             ? Effect.failCause(cause)
             // an interruption waits for the activity, which would otherwise be repeated without an end
             : recordsDefects(run)
@@ -222,11 +222,11 @@ const perform = (
             return Effect.succeed({
               _tag: "Suspend",
               failure: result.cause === undefined ? "" : failureText(result.cause, run.detail),
-              isDefect: ownExit?._tag === "Failure" && Cause.isDie(ownExit.cause)
+              isDefect: ownExit?._tag === "Failure" && Cause.hasDies(ownExit.cause)
             })
           }
           const { exit } = result
-          if (exit._tag === "Failure" && Cause.isInterruptedOnly(exit.cause)) return Effect.interrupt
+          if (exit._tag === "Failure" && Cause.hasInterruptsOnly(exit.cause)) return Effect.interrupt
           return record(exit)
         }
       }),

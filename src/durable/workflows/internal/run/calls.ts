@@ -139,11 +139,11 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
       const patient = hasTimeout ? call : persistently(call, { report: place.report, isOver: () => origin.isCutOff })
       const whole = name === compensations ? run.busy(patient) : patient
       // a failure would undo the execution, although the earlier call stands
-      const checked = Effect.catchAll(whole, (error) =>
+      const checked = Effect.catch(whole, (error) =>
         error instanceof Refused && isDivergence(error.detail)
           ? halt({ _tag: "Block", cause: `a call of the activity ${name} is refused: ${error.detail}` })
           : Effect.fail(error))
-      return Effect.zipRight(pin(run, caller, types, first, halt), checked)
+      return Effect.andThen(pin(run, caller, types, first, halt), checked)
     }
   }
   const identity = () => ({ name: `${actorKey}/${incarnation}/${name}` })

@@ -3,8 +3,11 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { iterationOf, repetitionsOf } from "../../../../edition/Loops.js"
+import * as Fiber from "effect/Fiber"
+import { iterationOf, repetitionsOf } from "../../../../fibers/Loops.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { briefOf } from "../../../actors/internal/errors.js"
+import { cached } from "../../../actors/internal/schemas/manifests.js"
 import {
   type AnyDeferred,
   type AnyWorkflow,
@@ -16,9 +19,7 @@ import {
   type Instance,
   type Result as Returned,
   WorkflowInstance
-} from "../../../../edition/Workflows.js"
-import { briefOf } from "../../../actors/internal/errors.js"
-import { cached } from "../../../actors/internal/schemas/manifests.js"
+} from "../effectWorkflows.js"
 import {
   compensations,
   describeKey,
@@ -55,7 +56,7 @@ export const nested = <A>({ run, within }: Scene, effect: Effect.Effect<A>): Eff
   const add = (count: number) =>
     Effect.sync(() => {
       within.nested += count
-      if (Fibers.current() !== within.fiber) within.concurrent += count
+      if (Fiber.getCurrent() !== within.fiber) within.concurrent += count
       run.wake()
     })
   return Effect.acquireUseRelease(add(1), () => effect, () => add(-1))
@@ -70,7 +71,7 @@ export const blockForOrder = (scene: Scene, cause: string): Effect.Effect<never>
  * two of those.
  */
 export const inTask = <A>({ run, within }: Scene, ask: () => Effect.Effect<A>): Effect.Effect<A> =>
-  within !== undefined || Fibers.current() === run.mainFiber ? ask() : Effect.flatMap(Effect.yieldNow(), ask)
+  within !== undefined || Fiber.getCurrent() === run.mainFiber ? ask() : Effect.flatMap(Microtask.yieldNow, ask)
 
 /** The use of the clock that each fiber has just begun. Effect then waits for it by its plain name. */
 const begunClocks = new WeakMap<object, { readonly name: string; readonly use: Use }>()
@@ -84,13 +85,13 @@ const racesOf = (run: Run) => cached(begunRaces, run, () => new WeakMap())
 const useOf = (scene: Scene, instance: Instance, given: AnyDeferred): Use | string | undefined => {
   const { run } = scene
   const { name } = given
-  const fiber = Fibers.current()! // a fiber waits
+  const fiber = Fiber.getCurrent()! // a fiber waits
   const clock = begunClocks.get(fiber)
   begunClocks.delete(fiber)
   if (!name.startsWith(racePrefix)) return clock?.name === name ? clock.use : undefined
 
   const last = racesOf(run).get(given)
-  const isOpen = last?.outcome === "open" && last.fiber !== fiber && Fibers.poll(last.fiber) === null
+  const isOpen = last?.outcome === "open" && last.fiber !== fiber && last.fiber.pollUnsafe() === undefined
   if (isOpen && run.history.hasPresentRules) {
     return `concurrent branches run one Effect of ${describeKey(keys.deferred(name))}. Give each its own race and name`
   }
@@ -101,7 +102,7 @@ const useOf = (scene: Scene, instance: Instance, given: AnyDeferred): Use | stri
 
 /** Blocks the execution if a result does not fit the present Schema. Effect would fail it, and run its compensations. */
 export const decoded = <A>(run: Run, key: string, decode: () => Effect.Effect<A, unknown>): Effect.Effect<A> =>
-  Effect.catchAllCause(Effect.suspend(decode), (misfit) => {
+  Effect.catchCause(Effect.suspend(decode), (misfit) => {
     const cause = `the result of ${describeKey(key)} does not fit the Schema of this release: ${briefOf(misfit)}`
     return run.halt({ _tag: "Block", cause, isInterruptible: key.startsWith(keys.deferred("")) })
   })
@@ -120,7 +121,7 @@ const resultOfWork = (scene: Scene, key: string, turn: Turn | null): Effect.Effe
   const refuse = (cause: string, remedy: string) =>
     Effect.die(new Error(`${describeKey(key)} ${cause}, and never runs again under its idempotency key. ${remedy}`))
 
-  const iteration = iterationOf(Fibers.contextOf(Fibers.current()!)) // a fiber waits
+  const iteration = iterationOf(Fiber.getCurrent()!.context) // a fiber waits
   if (failed.has(key) && (repetitionsOf(iteration) > 0 || (within?.attempt ?? 1) > 1)) {
     const place = isItem(key) ? "the worker's function" : "the child"
     return refuse("is retried after it has failed", `Put the retry into ${place}, or give each attempt its own key`)
@@ -196,8 +197,8 @@ const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Ef
 export const isResult = ({ setup: { instance: { workflow } } }: Run, exit: AnyExit): boolean =>
   exit._tag === "Success" ||
   // Effect 3 also reports the interruption of a branch
-  !(Cause.isInterruptedOnly(exit.cause) ||
-    (Cause.isDie(exit.cause) && !Context.get(workflow.annotations, CaptureDefects)))
+  !(Cause.hasInterruptsOnly(exit.cause) ||
+    (Cause.hasDies(exit.cause) && !Context.get(workflow.annotations, CaptureDefects)))
 
 /** Completes a deferred of the run's own execution, as `DurableDeferred.into` and races do. `value` is the text of an exit. */
 export const complete = (scene: Scene, name: string, value: string): Effect.Effect<void> =>
@@ -221,7 +222,7 @@ const store = (scene: Scene, name: string, value: string): Effect.Effect<void> =
     const cause = `${divergence}result of ${describeKey(key)}, but its branches now give another. ` +
       "Move what they read into activities"
     if (!history.maySkip) return run.halt({ _tag: "Block", cause })
-    return Effect.zipRight(run.record(entryOf("skip", { name: key })), run.halt({ _tag: "Again" }))
+    return Effect.andThen(run.record(entryOf("skip", { name: key })), run.halt({ _tag: "Again" }))
   }
   const shortage = history.interruption === undefined && history.ending === undefined ? run.shortage : undefined
   if (shortage !== undefined) return nested(scene, run.halt({ _tag: "Block", cause: shortage, isInterruptible: true }))
@@ -250,7 +251,7 @@ const beginClock = (scene: Scene, instance: Instance, plain: string, millis: num
   const { run, run: { history: { started } } } = scene
   const use = run.uses.ofWait(plain, run.siteOf(scene, instance))
   if (typeof use === "string") return blockForOrder(scene, use)
-  begunClocks.set(Fibers.current()!, { name: plain, use }) // a fiber sleeps
+  begunClocks.set(Fiber.getCurrent()!, { name: plain, use }) // a fiber sleeps
   const { name } = use
   const key = keys.deferred(name)
   if (millis === Infinity) return Effect.void
@@ -283,7 +284,7 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
     const entry = entryOf(isDetached ? "detach" : "start", { name: actorId, number: version, value, turn })
     return run.mark(keys.start(actorId), turn, isBegun() ? undefined : entry)
   }
-  const start = Effect.zipRight(
+  const start = Effect.andThen(
     run.uses.assertSamePayload(key, payload),
     Effect.suspend(() =>
       isBegun() ? write("") : Effect.flatMap(payload, (value) => begin(scene, key, turn, () => write(value)))
@@ -298,7 +299,7 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
         ? Effect.succeed(Exit.die(new Error(`the execution ${actorId} was interrupted`)))
         : decoded(run, key, () => decodeResult(workflow, exit))
   )
-  const whole = Effect.map(Effect.zipRight(start, result), (exit) => new Complete({ exit }))
+  const whole = Effect.map(Effect.andThen(start, result), (exit) => new Complete({ exit }))
   return nested(scene, watched(scene, key, () => isWritten, whole))
 }
 

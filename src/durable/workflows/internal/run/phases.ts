@@ -1,5 +1,6 @@
 /** The phases of a run, and the ways in which it ends. `docs/internals/workflows.md` has the diagram. */
-import * as Cause from "effect/Cause"
+import type * as Cause from "effect/Cause"
+import { defectsOf } from "../../../../fibers/Causes.js"
 import type { endings } from "../execution/data.js"
 
 export interface Outcome {
@@ -47,7 +48,7 @@ export type Stop =
 export class BlockingDefect extends Error {}
 
 export const blockFor = (cause: Cause.Cause<unknown>): Stop | undefined => {
-  const defect = [...Cause.defects(cause)].find((one) => one instanceof BlockingDefect)
+  const defect = [...defectsOf(cause)].find((one) => one instanceof BlockingDefect)
   return defect && { _tag: "Block", cause: defect.message }
 }
 

@@ -4,10 +4,10 @@
  * That leaks what it would have released, so at this node the workflow then waits for each of its writes.
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import { type Finalizer, intercept } from "../../../../edition/Finalizers.js"
+import { type Finalizer, intercept } from "../../../../fibers/Finalizers.js"
 import { workflowIn } from "../execution/data.js"
 import { sceneOf, scopeOf } from "./Run.js"
 
@@ -35,7 +35,7 @@ export const guardScopeOf = (fiber: AnyFiber): void => {
 }
 
 const afterWrite = (finalizer: Finalizer): Finalizer => {
-  const fiber = Fibers.current()
+  const fiber = Fiber.getCurrent()
   const run = fiber && sceneOf(fiber)?.run
   if (run === undefined || !run.setup.link.isAhead) return finalizer
   run.setup.engine.addsFinalizers.add(workflowIn(run.setup.actorId))

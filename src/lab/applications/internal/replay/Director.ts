@@ -306,7 +306,7 @@ export class Director {
   private endAttempt({ attempt, elapsed, exit, place, timeout }: LiveTask): void {
     const end = exit === undefined || elapsed > (timeout?.millis ?? Infinity) ? timeout?.expire : attempt?.finish
     demand(end !== undefined, `${place} does not end`)
-    this.hasCrashedJob ||= exit?._tag === "Failure" && Cause.isDie(exit.cause)
+    this.hasCrashedJob ||= exit?._tag === "Failure" && Cause.hasDies(exit.cause)
     this.stage.run(end)
   }
 

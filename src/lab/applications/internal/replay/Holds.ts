@@ -1,13 +1,14 @@
 /** The controls of the node in a replay. They hold each piece of work until the director releases it. */
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import type { ControlsService, HeldBy } from "../../../../durable/actors/internal/partition/Controls.js"
 import type { Environment } from "../../../../durable/actors/internal/partition/Environment.js"
 import type { Delivery } from "../../../../durable/actors/internal/partition/Epoch.js"
 import * as records from "../../../../durable/actors/internal/rows/records.js"
-import * as Fibers from "../../../../edition/Fibers.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { waitOf } from "../tasks/host.js"
 import { centuryMillis } from "../tasks/job.js"
 import { earlierFailuresOf, type Wait } from "../tasks/Task.js"
@@ -119,7 +120,7 @@ export class Holds implements ControlsService {
     const { scene, scene: { task } } = this
     // what follows a commit, such as the start of a transaction, belongs to the node
     if (task.input === undefined || (task.commits === undefined && task.step?.outcome === "succeeded")) return effect
-    return Effect.withClock(effect, scene.clockOf((duration) => task.sleep(duration, false)))
+    return Effect.provideService(effect, Clock.Clock, scene.clockOf((duration) => task.sleep(duration, false)))
   }
 
   beforeRead(): Effect.Effect<void> {
@@ -129,7 +130,7 @@ export class Holds implements ControlsService {
   /** A step waits before it takes effect. */
   beforeCommit(): Effect.Effect<void> | undefined {
     const { commits } = this.scene.task
-    return commits && Effect.async<void>((resume) => void commits.push(() => resume(Effect.void)))
+    return commits && Microtask.callback<void>((resume) => void commits.push(() => resume(Effect.void)))
   }
 
   /** A step that has failed changes nothing in memory, so only its commit waits. */
@@ -151,16 +152,16 @@ export class Holds implements ControlsService {
     // a job calls without a commit while it believes in its lease
     const isLeased = input?._tag === "Job" && (isStray || this.stalled.has(partition))
     // a transaction has a gate for each part
-    const earlier = this.gates.get(Fibers.current())
-    if (!isLeased) this.gates.set(Fibers.current(), earlier === undefined ? wait() : Effect.zipRight(earlier, wait()))
+    const earlier = this.gates.get(Fiber.getCurrent())
+    if (!isLeased) this.gates.set(Fiber.getCurrent(), earlier === undefined ? wait() : Effect.andThen(earlier, wait()))
     return Effect.void
   }
 
   call<E>(body: Uint8Array, send: () => Effect.Effect<records.Outcome, E>): Effect.Effect<records.Outcome, E> {
     return Effect.suspend(() => {
       const wait = waitOf(records.body.decode(body))!
-      const call = this.send(body, Effect.flatMap(this.gates.get(Fibers.current()) ?? Effect.void, send))
-      this.gates.delete(Fibers.current())
+      const call = this.send(body, Effect.flatMap(this.gates.get(Fiber.getCurrent()) ?? Effect.void, send))
+      this.gates.delete(Fiber.getCurrent())
       this.calls.set(wait, call)
       // the director gives a call only results that a real one can have
       return Effect.flatMap(this.scene.task.wait(wait), () => call.result as Exit.Exit<records.Outcome, E>)

@@ -1,9 +1,11 @@
 /** A task on the real runtime. It runs only once, so its tape grows while it waits. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type { StepRecord } from "../../../../durable/actors/internal/journal/Journal.js"
 import type { Origin } from "../../../../durable/actors/internal/step/Origin.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { type Application, startTime } from "../Application.js"
 import { canonical, keyOf } from "../rules/cells.js"
 import { Findings } from "../tasks/Findings.js"
@@ -68,8 +70,8 @@ export class LiveTask extends Sandbox {
   /** The timeout of an attempt is no wait in the model. */
   override sleep(duration: Duration.Duration, isOfUser: boolean): Effect.Effect<void> {
     if (isOfUser || this.input?._tag !== "Job") return super.sleep(duration, isOfUser)
-    return Effect.async((resume) => {
-      this.timeout = { millis: Duration.toMillis(duration), expire: () => resume(Effect.void) }
+    return Microtask.callback((resume) => {
+      this.timeout = { millis: clampedMillis(duration), expire: () => resume(Effect.void) }
     })
   }
 

@@ -2,8 +2,9 @@
  * A real node with a store in memory, on virtual time. It holds each delivery, reminder, wake and attempt until the director
  * releases it. So one task runs at a time, and each use of time and chance belongs to that one.
  */
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import * as Layer from "effect/Layer"
@@ -20,7 +21,9 @@ import type { Node } from "../../../../durable/actors/internal/node.js"
 import { Controls } from "../../../../durable/actors/internal/partition/Controls.js"
 import type { Environment } from "../../../../durable/actors/internal/partition/Environment.js"
 import { CurrentOrigin } from "../../../../durable/actors/internal/step/Origin.js"
-import * as Clocks from "../../../../edition/Clocks.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Clocks from "../../../../time/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { start } from "../../../testing/internal/scheduling.js"
 import { type Application, startTime } from "../Application.js"
@@ -67,8 +70,8 @@ export class Stage {
         }
       })
     const clock = this.clockOf((duration) =>
-      Effect.async((resume) => {
-        const timer = { at: this.millis + Duration.toMillis(duration), run: () => resume(Effect.void) }
+      Microtask.callback((resume) => {
+        const timer = { at: this.millis + clampedMillis(duration), run: () => resume(Effect.void) }
         this.timers.add(timer)
         return Effect.sync(() => void this.timers.delete(timer))
       })
@@ -89,7 +92,7 @@ export class Stage {
       const own = Object.create(env, { store: { value: store }, scheduler: { value: { hasTime: () => true } } })
       Object.assign(this, { caller, env, hosting, node: Object.create(node, { env: { value: own } }) })
       return Effect.never
-    }).pipe(Effect.provide(layer), Effect.withClock(clock)) as Effect.Effect<never> // the options demand each service
+    }).pipe(Effect.provide(layer), Effect.provideService(Clock.Clock, clock)) as Effect.Effect<never> // the options demand each service
     Globals.enter(following(() => this.task.sources))
     start(
       following(() => this.task),
@@ -192,10 +195,10 @@ export class Stage {
     const { task } = this
     const run = Effect.map(Effect.exit(this.provide(Effect.scoped(code))), (exit) => task.exit = exit)
     const end = Effect.flatMap(CurrentOrigin, (origin) =>
-      Effect.async<unknown, unknown>((resume) => {
+      Microtask.callback<unknown, unknown>((resume) => {
         task.attempt = { origin, finish: () => resume(task.exit!) }
       }))
     // each attempt has an origin, and it ends as this code does
-    return (task.isRepetition ? end : Effect.zipRight(Effect.forkDaemon(run), end)) as Effect.Effect<A, E>
+    return (task.isRepetition ? end : Effect.andThen(Microtask.forkDetach(run), end)) as Effect.Effect<A, E>
   }
 }

@@ -1,8 +1,8 @@
 /** The rules of jobs: their attempts, their retries, and the attempts that outlast their job. */
-import * as Duration from "effect/Duration"
 import type { JobRecord } from "../../../../durable/actors/internal/journal/Journal.js"
 import { unescaped } from "../../../../durable/actors/internal/rows/rowKeys.js"
 import { isOfTask } from "../../../../durable/actors/internal/schemas/manifests.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
 import { manyAttempts } from "../tasks/job.js"
 import { placeOf } from "../tasks/perform.js"
 import type { Address, End, JobInput, Packed, StepEnd } from "../tasks/Task.js"
@@ -163,7 +163,7 @@ export const timeOut = (move: Move, name: string): void => {
   const { failures = 0, input } = jobOf(move, name)
   const { actor, job: [tag] } = input
   const options = move.application.types.get(actor.type)!.type.declared.jobOptions?.[tag]
-  const end = options?.timeout !== undefined && Duration.toMillis(options.timeout) === Infinity
+  const end = options?.timeout !== undefined && clampedMillis(options.timeout) === Infinity
     ? undefined
     : move.runner.run({ ...input, isTimedOut: true }, []).end
   if (end?._tag !== "Failed") return move.end("impossible")

@@ -1,7 +1,9 @@
 /** Runs the fibers of one task along its tape, in a fixed order and without the event loop. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type { JournalRecord } from "../../../../durable/actors/internal/journal/Journal.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Driver } from "../../../testing/internal/scheduling.js"
 import type { Cancellable } from "../../../testing/internal/Timers.js"
 import { type Findings, lineHere } from "./Findings.js"
@@ -123,7 +125,7 @@ export class Sandbox implements Driver {
 
   /** Waits until all other fibers wait, in whichever order they run. */
   get settled(): Effect.Effect<void> {
-    return Effect.async((resume) => {
+    return Microtask.callback((resume) => {
       const run = () => this.settling.delete(run) && resume(Effect.void)
       this.settling.add(run)
       return Effect.sync(() => void this.settling.delete(run))
@@ -193,7 +195,7 @@ export class Sandbox implements Driver {
   }
 
   wait(wait: Wait): Effect.Effect<string | undefined> {
-    return Effect.async((resume) => {
+    return Microtask.callback((resume) => {
       const number = this.serial++
       this.waits.set(number, { wait, resume: (value) => resume(Effect.succeed(value)) })
       return Effect.sync(() => void this.waits.delete(number))
@@ -202,7 +204,7 @@ export class Sandbox implements Driver {
 
   /** Waits if a timeout or another fiber could be faster. Those may not have begun yet. */
   delay(kind: Detachable): Effect.Effect<unknown> {
-    return Effect.async<unknown>((resume) => {
+    return Microtask.callback<unknown>((resume) => {
       const run = () => {
         this.yielded.delete(run)
         resume(
@@ -242,8 +244,8 @@ export class Sandbox implements Driver {
   }
 
   sleep(duration: Duration.Duration, isOfUser: boolean): Effect.Effect<void> {
-    return Effect.async((resume) => {
-      const timer = this.after(Duration.toMillis(duration), () => resume(Effect.void), isOfUser)
+    return Microtask.callback((resume) => {
+      const timer = this.after(clampedMillis(duration), () => resume(Effect.void), isOfUser)
       return Effect.sync(() => void timer.cancel())
     })
   }

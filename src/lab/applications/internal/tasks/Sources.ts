@@ -1,6 +1,5 @@
 /** Intercepts the time, the chance and the I/O of a task. Each use becomes a question, or is refused. */
-import * as Cause from "effect/Cause"
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { Buffer } from "node:buffer"
@@ -9,7 +8,8 @@ import crypto from "node:crypto"
 import fs from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import { Socket } from "node:net"
-import * as Clocks from "../../../../edition/Clocks.js"
+import { defectsOf } from "../../../../fibers/Causes.js"
+import * as Clocks from "../../../../time/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { type Application, startTime } from "../Application.js"
 import { isPassedOn, type OutsideService } from "../Outside.js"
@@ -72,7 +72,7 @@ export class Sources implements Globals.World {
 
   /** Gives the user's code its Clock and its Random. */
   provide<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    return withChance(Effect.withClock(effect, this.clock), this)
+    return withChance(Effect.provideService(effect, Clock.Clock, this.clock), this)
   }
 
   private note(places: Set<string>): void {
@@ -171,7 +171,7 @@ export class Sources implements Globals.World {
   }
 
   readonly onCause: Globals.World["onCause"] = (_, cause, logged) => {
-    if (logged === undefined) this.defect ??= [...Cause.defects(cause)].find((one) => !isPassedOn(one))
+    if (logged === undefined) this.defect ??= [...defectsOf(cause)].find((one) => !isPassedOn(one))
   }
 
   readonly onReaction = constVoid

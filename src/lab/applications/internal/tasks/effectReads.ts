@@ -1,33 +1,73 @@
-/** How Effect reads time and chance. Its fibers, logs, spans and Schedules read the clock for themselves. */
-import * as Context from "effect/Context"
-import * as DefaultServices from "effect/DefaultServices"
+/**
+ * Most functions of Effect 4 that read time or chance have no names. So samples of them run once, and show their
+ * positions. A read from another position counts as the user's.
+ */
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Hash from "effect/Hash"
+import * as Logger from "effect/Logger"
+import * as Metric from "effect/Metric"
 import * as Random from "effect/Random"
-import * as Tracer from "effect/Tracer"
-import * as Fibers from "../../../../edition/Fibers.js"
+import * as Schedule from "effect/Schedule"
+import * as Clocks from "../../../../time/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { callers, isOwnFile } from "./Findings.js"
 
 /** The files and the names of the functions that do so. */
-const bookkeeping =
-  /[/\\]internal[/\\](fiberId\.js unsafeMake|fiberRuntime\.js (reportExitValue|log)|core-effect\.js (unsafeMakeSpan)?|metric\.js )$/
+const bookkeeping = Effect.suspend(() =>
+  Effect.log("").pipe(
+    Effect.andThen(Metric.update(Metric.summary("summary", { maxAge: 1, maxSize: 1, quantiles: [] }), 0)),
+    Effect.trackDuration(Metric.timer("timer")),
+    Effect.withSpan("span"),
+    Effect.repeat(Schedule.recurs(0)),
+    Effect.provideService(Metric.MetricRegistry, new Map()),
+    Effect.provideService(Logger.CurrentLoggers, new Set([Logger.tracerLogger]))
+  )
+)
 
-/** A Schedule and a log span read the clock as users do, so only the code that gets the result can tell. */
-const isForEffect = (): boolean => {
-  const stack: ReadonlyArray<{ readonly effect_instruction_i1?: unknown }> =
-    Reflect.get(Fibers.current() ?? {}, "_stack") ?? []
-  const next = String(stack.at(-1)?.effect_instruction_i1)
-  return next.includes("this.schedule.step(now, input, state)") || next.includes("core.currentLogSpan, List.prepend(")
+const samples = [
+  ["bookkeeping", bookkeeping],
+  ["hash", Effect.sync(() => Hash.random({}))],
+  ["boolean", Random.nextBoolean],
+  ["integer", Effect.all([Random.nextIntBetween(0, 1), Random.choice([0, 1]), Random.shuffle([0, 1])])]
+] as const
+
+const purposes = new Map<string | undefined, typeof samples[number][0]>()
+
+const position = (): string | undefined => {
+  const caller = callers(10).find(({ file }) => !isOwnFile(file))
+  return caller && `${caller.file} ${caller.offset()}`
+}
+
+const runSamples = (): void => {
+  for (const [purpose, sample] of samples) {
+    const read = (): number => {
+      purposes.set(position(), purpose)
+      return 0
+    }
+    const restore = Globals.replace<() => number>(Math, "random", (real) => purpose === "hash" ? read : real)
+    Effect.runSyncExit(
+      Effect.asVoid<unknown, unknown, never>(sample).pipe(
+        Effect.provideService(Clock.Clock, Clocks.make(read, () => BigInt(read()), () => Effect.void)),
+        Effect.provideService(Random.Random, { nextDoubleUnsafe: read, nextIntUnsafe: read })
+      )
+    )
+    restore()
+  }
+  purposes.delete(undefined)
+}
+
+/** `withLogSpan` reads the clock as users do, so only the code that gets the result can tell. */
+const isForLogSpan = (): boolean => {
+  const stack: ReadonlyArray<{ readonly payload?: unknown }> = Reflect.get(Fiber.getCurrent() ?? {}, "_stack") ?? []
+  const next = stack.at(-1)?.payload
+  return typeof next === "function" && String(next).includes("internal.updateService(effect, CurrentLogSpans")
 }
 
 /** Whether Effect reads the clock for itself. A read that this does not recognise counts as the user's. */
-export const isReadOfEffect = (isEffect: boolean): boolean => {
-  if (isEffect) return isForEffect()
-  const caller = callers(10).find(({ file }) => !isOwnFile(file))
-  if (bookkeeping.test(`${caller?.file} ${caller?.name}`)) return true
-  // the body of a workflow has a Clock of its own, whose Effects read that of the task directly
-  return /[/\\]internal[/\\]fiberRuntime\.js$/.test(caller?.file ?? "") && isForEffect()
-}
+export const isReadOfEffect = (isEffect: boolean): boolean =>
+  isEffect ? isForLogSpan() : purposes.get(position()) === "bookkeeping"
 
 export interface Chance {
   readonly fraction: () => number
@@ -35,42 +75,37 @@ export interface Chance {
   readonly below: (count: number) => number
 }
 
-/** The file that draws the ids of spans. */
-const spanIds = /[/\\]effect[/\\]dist[/\\]\w+[/\\]internal[/\\]tracer\.js$/
+/** Effect computes an integer as `Math.floor(fraction * count)`. It gets the fraction 1, and `floor` then asks this. */
+let drawing: Chance | undefined
 
-/** The task for which the tracer is making a span. Each digit of its ids is a draw, and would otherwise cost a stack trace. */
-let spanning: Globals.World | undefined
+const realFloor = Math.floor
+const floor = (value: number): number => {
+  if (drawing === undefined) return realFloor(value)
+  const chance = drawing
+  drawing = undefined
+  return chance.below(value)
+}
 
 /** Replaces the globals that Effect itself uses, and returns the functions that restore them. */
-export const borrowForEffect = (): ReadonlyArray<() => void> => [
-  Globals.replace<() => number>(Math, "random", (real) => () => {
-    const world = Globals.current()
-    const isForSpan = () =>
-      world === spanning || spanIds.test(callers(7).find(({ file }) => !isOwnFile(file))?.file ?? "")
-    return world && isForSpan() ? world.hash() * Math.SQRT2 % 1 : real()
-  })
-]
-
-/** The default tracer is that of the first copy of Effect in the process. In the command, `spanIds` is not its file. */
-const native = Context.get(DefaultServices.liveServices, Tracer.Tracer)
-
-const tracer = Tracer.make({
-  span: (...args) => {
-    spanning = Globals.current()
-    try {
-      return native.span(...args)
-    } finally {
-      spanning = undefined
-    }
-  },
-  context: (run) => run()
-})
+export const borrowForEffect = (): ReadonlyArray<() => void> => {
+  if (purposes.size === 0) runSamples()
+  return [
+    Globals.replace<typeof floor>(Math, "floor", () => floor),
+    Globals.replace<() => number>(Math, "random", (real) => () => {
+      const world = Globals.current()
+      return world !== undefined && purposes.get(position()) === "hash" ? world.hash() / 2 ** 32 : real()
+    })
+  ]
+}
 
 export const withChance = <A, E, R>(effect: Effect.Effect<A, E, R>, chance: Chance): Effect.Effect<A, E, R> =>
-  Effect.withRandom(
-    Effect.withTracer(effect, tracer),
-    Object.create(Random.make(0), {
-      PRNG: { value: { number: chance.fraction, integer: chance.below } },
-      nextBoolean: { value: Effect.sync(() => chance.below(2) === 1) }
-    })
-  )
+  Effect.provideService(effect, Random.Random, {
+    nextIntUnsafe: () => realFloor((2 * chance.fraction() - 1) * Number.MAX_SAFE_INTEGER),
+    nextDoubleUnsafe: () => {
+      const purpose = purposes.get(position())
+      if (purpose === "boolean") return chance.below(2)
+      if (purpose !== "integer" || Math.floor !== floor) return chance.fraction()
+      drawing = chance
+      return 1
+    }
+  })

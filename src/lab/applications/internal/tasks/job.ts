@@ -1,6 +1,5 @@
 /** Runs one attempt of a job, or its `onGiveUp`, by the functions of production. */
 import * as Cause from "effect/Cause"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { interrupt } from "../../../../actor/internal/fiber.js"
 import { textOf } from "../../../../durable/actors/internal/errors.js"
@@ -19,6 +18,8 @@ import type { ActorType } from "../../../../durable/actors/internal/schemas/Acto
 import { earlierSteps } from "../../../../durable/actors/internal/step/gate.js"
 import { Origin } from "../../../../durable/actors/internal/step/Origin.js"
 import { TimedOut } from "../../../../durable/actors/internal/step/timeouts.js"
+import { defectsOf } from "../../../../fibers/Causes.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
 import { isPassedOn } from "../Outside.js"
 import type { Sandbox } from "./Sandbox.js"
 import { sendOf } from "./step.js"
@@ -85,7 +86,7 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
   const options = type.declared.jobOptions?.[job[0]]
   const row = { ...actor, key: "", job: unpack(type, job) }
   const attempted = { epoch, actorKey: actorKey(actor.type, actor.id), row, options, failures: undefined }
-  const timeout = Duration.toMillis(options?.timeout ?? settings.jobTimeout)
+  const timeout = clampedMillis(options?.timeout ?? settings.jobTimeout)
   const option = options?.timeout === undefined ? "jobTimeout" : "timeout"
   let hasEnded = false
   const fail = (cause: Cause.Cause<unknown>): void => {
@@ -96,7 +97,7 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
       Effect.map(
         givenUp === undefined ? maxAttemptsOf(attempted, cause, limits, history) : Effect.succeed(0),
         (maxAttempts) => {
-          sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash: ![...Cause.defects(cause)].every(isPassedOn) }
+          sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash: ![...defectsOf(cause)].every(isPassedOn) }
         }
       )
     )

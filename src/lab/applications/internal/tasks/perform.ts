@@ -1,5 +1,5 @@
 /** Runs a task once. */
-import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
@@ -18,7 +18,9 @@ import * as records from "../../../../durable/actors/internal/rows/records.js"
 import { inModel } from "../../../../durable/actors/internal/runtime/Mode.js"
 import { Tasks } from "../../../../durable/actors/internal/runtime/Tasks.js"
 import { typeOf } from "../../../../durable/actors/internal/schemas/ActorType.js"
-import * as Clocks from "../../../../edition/Clocks.js"
+import { defectsOf, errorsOf } from "../../../../fibers/Causes.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Clocks from "../../../../time/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import { start, watchFibers } from "../../../testing/internal/scheduling.js"
 import { type Application, startTime } from "../Application.js"
@@ -63,14 +65,14 @@ export const outsideOf = (sandbox: Sandbox, env: Environment, kind: Detachable =
     Effect.suspend(() => {
       if (sandbox.isAtRest) return Effect.void
       sandbox.refuse(reason)
-      return Effect.async<never>(constVoid)
+      return Microtask.callback<never>(constVoid)
     }),
   choose: (texts, isAtOnce = false) =>
     Effect.flatMap(isAtOnce ? Effect.void : sandbox.delay(kind), () => {
       try {
         return Effect.succeed(Number(sandbox.ask({ _tag: "Choice", texts })))
       } catch { // the task is halted. An `async` function would take an error for a failed request, and try again
-        return Effect.async<never>(constVoid)
+        return Microtask.callback<never>(constVoid)
       }
     }),
   update: (table, key, f) =>
@@ -135,7 +137,7 @@ const codeOf = (sandbox: Sandbox, type: string, { handlers, jobs, notices }: Cod
 /** A client may end with the error of one of its calls. `declared` has the texts of their declared failures. */
 const endOfClient = (exit: Exit.Exit<unknown, unknown>, declared: ReadonlySet<string>): End => {
   const isOfCall = (error: unknown) => isPassedOn(error) || declared.has(textOf(error))
-  return exit._tag === "Success" || [...Cause.failures(exit.cause), ...Cause.defects(exit.cause)].every(isOfCall)
+  return exit._tag === "Success" || [...errorsOf(exit.cause), ...defectsOf(exit.cause)].every(isOfCall)
     ? { _tag: "Succeeded", result: undefined }
     : { _tag: "Failed", detail: textOf(exit.cause), maxAttempts: 1 }
 }
@@ -214,7 +216,13 @@ export const perform = (
   watchFibers()
   Globals.enter(sources)
   try {
-    start(sandbox, Effect.withClock(Effect.map(Effect.getFiberRefs, run), clock), 0, silent, Context.empty())
+    start(
+      sandbox,
+      Effect.provideService(Effect.map(Effect.context<never>(), run), Clock.Clock, clock),
+      0,
+      silent,
+      Context.empty()
+    )
     const result = sandbox.run()
     const { draws, hasGuessed, hasRace, pauses, readsAt } = sandbox
     const performed = { ...result, draws, hasGuessed, hasRace, pauses, readsAt: new Set(readsAt) }

@@ -1,18 +1,19 @@
 /* oxlint-disable eslint/no-restricted-properties -- the check intercepts these globals */
 /** Builds the services of a check, and begins to watch its variables. */
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as FiberRef from "effect/FiberRef"
-import * as Layer from "effect/Layer"
+import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import crypto from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
 import { attachedServices } from "../../../../durable/actors/internal/attachments.js"
 import { DurableActors, type Node } from "../../../../durable/actors/internal/node.js"
 import { inModel } from "../../../../durable/actors/internal/runtime/Mode.js"
-import * as Clocks from "../../../../edition/Clocks.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Requests from "../../../../edition/Requests.js"
+import { buildFresh } from "../../../../fibers/Instances.js"
+import * as Requests from "../../../../fibers/Requests.js"
+import * as OldFiberRef from "../../../../old/FiberRef.js"
+import * as Clocks from "../../../../time/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import type { Application } from "../Application.js"
 import { withOutside } from "../Outside.js"
@@ -27,11 +28,13 @@ export interface Prepared {
 }
 
 /** Only the fibers that build the services have one. */
-const listener = FiberRef.unsafeMake<((kind: Original["kind"]) => void) | undefined>(undefined, { join: (own) => own })
+const listener = OldFiberRef.unsafeMake<((kind: Original["kind"]) => void) | undefined>(undefined, {
+  join: (own) => own
+})
 
 const notify = (kind: Original["kind"]): void => {
-  const fiber = Fibers.current()
-  if (fiber !== undefined && Globals.current() === undefined) Fibers.refOf(fiber, listener)?.(kind)
+  const fiber = Fiber.getCurrent()
+  if (fiber !== undefined && Globals.current() === undefined) fiber.getRef(listener)?.(kind)
 }
 
 /** A function that the layer captures meanwhile is one that the check intercepts. */
@@ -78,7 +81,7 @@ const withAttached = ({ actors, services }: Application) =>
       },
       ownOf: ownOf(around)
     })
-    return Effect.map(Effect.provide(Layer.build(services), attached), (built) => Context.merge(attached, built))
+    return Effect.map(Effect.provide(buildFresh(services), attached), (built) => Context.merge(attached, built))
   })
 
 const ownOf = (around: Context.Context<never>) => {
@@ -106,8 +109,8 @@ const build = (application: Application, problems: Set<string>) =>
         `the layer of the services uses ${kind}${lineHere()}. Use a constant, or do that in each call of a stub`
       )
     }
-    return Effect.locally(
-      withChance(Effect.withClock(Effect.orDie(withAttached(application)), own), chance),
+    return Effect.provideService(
+      withChance(Effect.provideService(Effect.orDie(withAttached(application)), Clock.Clock, own), chance),
       listener,
       onUse
     )

@@ -3,7 +3,6 @@
  * A fiber takes over the name of one that has ended, so that calls in a row share a lane.
  */
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import * as Fibers from "../../../../edition/Fibers.js"
 import { plain } from "../../../story/values.js"
 import { currentProcess } from "../Process.js"
 
@@ -16,7 +15,7 @@ export class Callers {
 
   nameOf(fiber: AnyFiber | undefined): string {
     if (fiber === undefined) return "a callback"
-    const span = Fibers.spanOf(fiber)
+    const span = fiber.cache.span
     const name = span?._tag === "Span" ? plain(span.name, 40) : undefined
     const number = this.numberOf(name ?? "", fiber)
     if (number === undefined) return "another caller"
@@ -36,4 +35,4 @@ export class Callers {
 }
 
 const hasEnded = (fiber: AnyFiber): boolean =>
-  Fibers.poll(fiber) !== null || Fibers.refOf(fiber, currentProcess)?.state === "ended"
+  fiber.pollUnsafe() !== undefined || fiber.getRef(currentProcess)?.state === "ended"

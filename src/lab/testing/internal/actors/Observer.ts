@@ -6,6 +6,7 @@
  */
 import * as Cause from "effect/Cause"
 import type * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import { ActorTerminated, AskTimeout } from "../../../../actor/ActorError.js"
 import type { DeadLetterReason } from "../../../../actor/DeadLetters.js"
 import type { Address } from "../../../../actor/DeathWatch.js"
@@ -21,7 +22,6 @@ import type { Link } from "../../../../actor/internal/remote/Link.js"
 import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import * as Fibers from "../../../../edition/Fibers.js"
 import { Crash } from "../../../../node/internal/Incarnation.js"
 import type { Chronicle } from "../../../story/Chronicle.js"
 import type { Arrow, Mark, PlainNote } from "../../../story/marks.js"
@@ -142,7 +142,7 @@ export class Observer implements Narrator {
   /** Called when a handler or `initial` has crashed or is interrupted. The runtime may report one cause twice. */
   onFailure(cell: Cell, cause: Cause.Cause<unknown>): void {
     const actor = this.actors.get(cell)!
-    if (Cause.isInterruptedOnly(cause)) return this.abandonStep(actor, "its handler is interrupted")
+    if (Cause.hasInterruptsOnly(cause)) return this.abandonStep(actor, "its handler is interrupted")
     const isTold = actor.step === undefined && actor.lastCrash !== undefined &&
       Cause.squash(actor.lastCrash) === Cause.squash(cause)
     actor.lastCrash = cause
@@ -177,7 +177,7 @@ export class Observer implements Narrator {
     // Effect and the actor system both log a crash
     if (this.hasCrashes && /^actor (crashed|failed)\b/.test(text)) return true
     const isUnhandled = text.startsWith("Fiber terminated with an unhandled error")
-    if (isUnhandled && [...this.busy].some(({ cell }) => cell.fiber === Fibers.current())) return true
+    if (isUnhandled && [...this.busy].some(({ cell }) => cell.fiber === Fiber.getCurrent())) return true
     const actor = this.present()
     if (actor !== undefined) add(this.continued(actor), `logs: ${text}`)
     return actor !== undefined
@@ -425,7 +425,7 @@ export class Observer implements Narrator {
 
   private run<A>(actor: Actor, code: () => A): A {
     const outer = this.running
-    this.running = { actor, fiber: Fibers.current() }
+    this.running = { actor, fiber: Fiber.getCurrent() }
     try {
       return code()
     } finally {
@@ -435,7 +435,7 @@ export class Observer implements Narrator {
 
   /** Returns the actor whose handler runs now, or a fiber that it has forked. */
   private present(): Actor | undefined {
-    const fiber = Fibers.current()
+    const fiber = Fiber.getCurrent()
     if (this.running !== undefined && this.running.fiber === fiber) return this.running.actor
     const cell = fiber && ownerOf(fiber)
     return cell && this.actors.get(cell)
@@ -443,7 +443,7 @@ export class Observer implements Narrator {
 
   caller(): Place {
     const { node } = this.here()
-    return { lane: this.callers.nameOf(Fibers.current()), node: node && plain(node, 60), role: "caller" }
+    return { lane: this.callers.nameOf(Fiber.getCurrent()), node: node && plain(node, 60), role: "caller" }
   }
 
   /** Returns the line to which an actor adds what it does now. */

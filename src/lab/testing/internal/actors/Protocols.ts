@@ -4,10 +4,10 @@
  */
 import * as Cause from "effect/Cause"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import type { Outbox, Protocol, RequestId, Vocabulary } from "../../../../core/Protocol.js"
 import { Recorder } from "../../../../core/Recorder.js"
-import * as Fibers from "../../../../edition/Fibers.js"
 import type { Question } from "../../../../node/internal/Incarnation.js"
 import type { NodeOptions } from "../../../../node/internal/NodeOptions.js"
 import type { Arrow, Mark } from "../../../story/marks.js"
@@ -136,7 +136,7 @@ export class Protocols {
     const call = { request: plain(text.split(" {")[0]!, 40) }
     const words = `${on(caller)}asks ${life.place.lane} for ${text}`
     const { mark } = this.observer.note(caller, words, { kind: "request", call })
-    this.calls.set(question, { text, origin: mark, fiber: Fibers.current() })
+    this.calls.set(question, { text, origin: mark, fiber: Fiber.getCurrent() })
   }
 
   /** Called before the driver gets a request. */
@@ -150,7 +150,7 @@ export class Protocols {
     if (call === undefined) return
     this.calls.delete(question)
     const { answer, fiber, origin, text } = call
-    if (fiber !== undefined && isInterruption(Fibers.poll(fiber))) {
+    if (fiber !== undefined && isInterruption(fiber.pollUnsafe())) {
       this.observer.note(
         origin,
         `NEVER GETS the answer to ${text}: it has stopped waiting`,
@@ -275,7 +275,7 @@ const arrowOf = ({ id, lane }: Mark, content: string): Arrow => ({ from: lane, o
 
 /** The loser of a race may succeed with the Exit of its interruption. */
 const isInterruption = (end: unknown): boolean =>
-  Exit.isExit(end) && (Exit.isSuccess(end) ? isInterruption(end.value) : Exit.isInterrupted(end))
+  Exit.isExit(end) && (Exit.isSuccess(end) ? isInterruption(end.value) : Exit.hasInterrupts(end))
 
 const enqueue = (letters: Array<Letter>, letter: Letter): void => {
   if (letters.push(letter) > maxOpen) letters.shift()

@@ -1,9 +1,10 @@
 /** A node under test. It moves the node's time, knows when nothing is left to do, and keeps the story and the first failure. */
 import * as Cause from "effect/Cause"
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import { textOf } from "../../../../durable/actors/internal/errors.js"
 import {
   Journal,
@@ -15,8 +16,8 @@ import type { Environment } from "../../../../durable/actors/internal/partition/
 import { nameOf } from "../../../../durable/actors/internal/runtime/Waits.js"
 import type { Settings } from "../../../../durable/actors/internal/settings.js"
 import type { ActorStore } from "../../../../durable/actors/internal/stores/types.js"
-import * as Clocks from "../../../../edition/Clocks.js"
-import * as Fibers from "../../../../edition/Fibers.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Clocks from "../../../../time/Clocks.js"
 import { linesOf } from "../../../story/text.js"
 import { withVerdicts } from "../../../story/verdicts.js"
 import { assertionIn } from "../Failures.js"
@@ -33,11 +34,11 @@ export const maxStops = 200_000
 const shownRecords = 30
 const pollMillis = 2
 
-export const nextTurn = Effect.async<void>((resume) => void setImmediate(() => resume(Effect.void)))
+export const nextTurn = Microtask.callback<void>((resume) => void setImmediate(() => resume(Effect.void)))
 
 /** Waits in real time. */
 export const pause = (millis: number): Effect.Effect<void> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     const timer = setTimeout(() => resume(Effect.void), millis)
     return Effect.sync(() => clearTimeout(timer))
   })
@@ -53,7 +54,7 @@ export class Bench implements JournalService {
   readonly clock: ManualClock
   private readonly testClock: ReturnType<typeof Clocks.asTestClock>
   /** One fiber at a time moves the clock. */
-  private readonly alone = Effect.unsafeMakeSemaphore(1).withPermits(1)
+  private readonly alone = Semaphore.makeUnsafe(1).withPermits(1)
 
   /** `patience` is in real milliseconds. `stubs` names the types without handlers. */
   constructor(
@@ -64,7 +65,7 @@ export class Bench implements JournalService {
   ) {
     this.testClock = Clocks.asTestClock(outer)
     // oxlint-disable-next-line house/no-wall-clock -- the node begins at the time of the test
-    this.clock = new ManualClock(Clocks.timeOfDay(outer), () => this.work.forget())
+    this.clock = new ManualClock(outer.currentTimeMillisUnsafe(), () => this.work.forget())
   }
 
   start(
@@ -72,14 +73,14 @@ export class Bench implements JournalService {
     settings: Settings,
     attach: Parameters<typeof make>[3]
   ): Effect.Effect<void, never, ActorStore | Scope.Scope> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { clock, work: { hook } } = this
       const scope = yield* Scope.make()
       this.node = yield* make(types, settings, true, attach).pipe(
         Effect.provideService(Scope.Scope, scope),
         Effect.provideService(Journal, this),
         Effect.provideService(DateClock, clock),
-        Effect.withClock(clock.service),
+        Effect.provideService(Clock.Clock, clock.service),
         Effect.orDie
       )
       this.node.env.tasks.onCrash = (text, cause) => this.failure ??= { text, cause }
@@ -115,7 +116,7 @@ export class Bench implements JournalService {
 
   /** Lets time pass. It first follows a TestClock that the test has moved. */
   advance(millis: number): Effect.Effect<void> {
-    return this.alone(Effect.gen(this, function*() {
+    return this.alone(Effect.gen({ self: this }, function*() {
       const { clock, testClock } = this
       yield* this.runUntil(Math.max(clock.now, this.testTime))
       const end = clock.now + millis
@@ -143,16 +144,16 @@ export class Bench implements JournalService {
   readonly check: Effect.Effect<void> = Effect.suspend(() => this.failure ? this.fail(this.failure.text) : Effect.void)
 
   /** Dies at the first failure, whatever the test waits for. */
-  readonly watch: Effect.Effect<never> = Effect.forever(Effect.flatMap(pause(pollMillis), () => this.follow()))
+  readonly watch: Effect.Effect<never> = Microtask.forever(Effect.flatMap(pause(pollMillis), () => this.follow()))
 
   /** Makes a call, and waits for all that follows from it. */
   call<A, E>(subject: string, call: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    const late = Effect.flatMap(Effect.zipRight(pause(this.patience), this.settle), () =>
+    const late = Effect.flatMap(Effect.andThen(pause(this.patience), this.settle), () =>
       this.fail(
         `${subject} has no answer after ${this.patience} ms of real time (patience), and waits for ${this.running}. ` +
           "If a handler sleeps, fork the call and use `advance`"
       ))
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* this.follow()
       const exit = yield* Effect.raceFirst(Effect.interruptible(Effect.exit(call)), Effect.interruptible(late))
       yield* this.settle
@@ -162,7 +163,7 @@ export class Bench implements JournalService {
 
   private get testTime(): number {
     // oxlint-disable-next-line house/no-wall-clock -- only the test sets a TestClock
-    return this.testClock === undefined ? -Infinity : Clocks.timeOfDay(this.outer)
+    return this.testClock === undefined ? -Infinity : this.outer.currentTimeMillisUnsafe()
   }
 
   private get running(): string {
@@ -175,7 +176,7 @@ export class Bench implements JournalService {
   }
 
   private runUntil(end: number): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { clock } = this
       for (let stops = 0; stops < maxStops; stops++) {
         const next = yield* this.idle()
@@ -188,7 +189,7 @@ export class Bench implements JournalService {
 
   /** Waits until nothing is left to do at this time. Returns the next time at which something is. */
   private idle(): Effect.Effect<number> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { clock, node: { env: { tasks }, hosting }, patience, work } = this
       const began = performance.now()
       let [quiet, turns, waited, rest] = [0, 0, 0, 0]
@@ -247,15 +248,15 @@ export class Bench implements JournalService {
   }
 
   /** Interrupts all handlers and jobs. Time passes for their finalizers. */
-  private stop(scope: Scope.CloseableScope): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+  private stop(scope: Scope.Closeable): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
       const { clock, node, patience } = this
-      const ending = yield* Effect.forkDaemon(
-        Effect.zipRight(node.end("the test has ended"), Scope.close(scope, Exit.void))
+      const ending = yield* Microtask.forkDetach(
+        Effect.andThen(node.end("the test has ended"), Scope.close(scope, Exit.void))
       )
       const since = performance.now()
       yield* nextTurn
-      while (Fibers.poll(ending) === null) {
+      while (ending.pollUnsafe() === undefined) {
         if (performance.now() - since > patience) {
           const subject = node.env.waits.first("stop") ?? this.running
           return yield* this.fail(`${subject} ignores its interruption after ${patience} ms of real time (patience)`)

@@ -3,9 +3,11 @@
  * one, and does not wait for commits.
  */
 import type * as Clock from "effect/Clock"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Clocks from "../../../../edition/Clocks.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Clocks from "../../../../time/Clocks.js"
 
 interface Sleep {
   readonly due: number
@@ -21,8 +23,8 @@ export class ManualClock {
   constructor(public now: number, onSleep: () => void) {
     const nanos = () => BigInt(Math.floor(this.now)) * 1_000_000n + BigInt(Math.round(this.now % 1 * 1e6))
     const sleep = (duration: Duration.Duration) =>
-      Effect.async<void>((resume) => {
-        const own = { due: this.now + Duration.toMillis(duration), end: () => resume(Effect.void) }
+      Microtask.callback<void>((resume) => {
+        const own = { due: this.now + clampedMillis(duration), end: () => resume(Effect.void) }
         this.sleeps.splice(this.sleeps.findLastIndex(({ due }) => due <= own.due) + 1, 0, own)
         onSleep()
         return Effect.sync(() => void (this.sleeps = this.sleeps.filter((other) => other !== own)))

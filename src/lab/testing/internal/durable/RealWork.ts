@@ -5,23 +5,23 @@
  */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import { createHook } from "node:async_hooks"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import { CurrentOrigin } from "../../../../durable/actors/internal/step/Origin.js"
-import * as Fibers from "../../../../edition/Fibers.js"
 
 /** The types of resources that call back once. */
 export const once = /^(PROMISE|Timeout|Immediate|PROCESSWRAP)$|REQ/
 
-export const serviceOf = <I, S>(fiber: AnyFiber, tag: Context.Tag<I, S>): S | undefined =>
-  Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), tag))
+export const serviceOf = <I, S>(fiber: AnyFiber, tag: Context.Key<I, S>): S | undefined =>
+  Option.getOrUndefined(Context.getOption(fiber.context, tag))
 
 /** A fiber that outlives its step or its job may run forever. The engine of workflows has an ended origin that belongs to neither. */
 const counts = (fiber: AnyFiber): boolean => {
   const origin = serviceOf(fiber, CurrentOrigin)
   const isLeftOver = origin?.isEnded === true && (origin.isOfStep || origin.job !== undefined)
-  return Fibers.poll(fiber) === null && !isLeftOver
+  return fiber.pollUnsafe() === undefined && !isLeftOver
 }
 
 export class RealWork {
@@ -43,7 +43,7 @@ export class RealWork {
 
   readonly hook = createHook({
     init: (id, type, _trigger, resource) => {
-      const fiber = Fibers.current() ?? this.heir
+      const fiber = Fiber.getCurrent() ?? this.heir
       if (fiber === undefined || !this.isWatched(fiber, type)) return
       this.observe(fiber)
       if (!counts(fiber)) return
@@ -65,8 +65,8 @@ export class RealWork {
   })
 
   /** Call it when a fiber waits for something else. */
-  forget(fiber = Fibers.current()): void {
-    if (Fibers.current() === this.heir) this.heir = undefined
+  forget(fiber = Fiber.getCurrent()): void {
+    if (Fiber.getCurrent() === this.heir) this.heir = undefined
     if (fiber === undefined) return
     this.waiting.delete(this.last.get(fiber) ?? -1)
     this.observe(fiber)
@@ -77,7 +77,7 @@ export class RealWork {
     if (origin === undefined || this.observed.has(fiber)) return
     this.observed.add(fiber)
     fiber.addObserver((exit) => {
-      if (origin.isEnded && exit._tag === "Failure" && Cause.isDie(exit.cause)) this.onCrash(exit.cause)
+      if (origin.isEnded && exit._tag === "Failure" && Cause.hasDies(exit.cause)) this.onCrash(exit.cause)
     })
   }
 

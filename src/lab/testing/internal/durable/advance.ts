@@ -1,21 +1,23 @@
 /** Moves a TestClock for a node that runs on it. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { isDelivering } from "../../../../durable/actors/internal/calls/deliverWaiting.js"
 import { DurableActors, type Node } from "../../../../durable/actors/internal/node.js"
 import { onTestClock } from "../../../../durable/actors/internal/runtime/Mode.js"
 import { CurrentOrigin } from "../../../../durable/actors/internal/step/Origin.js"
-import * as Clocks from "../../../../edition/Clocks.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import { settlingClock } from "../../../../fibers/testClock.js"
+import * as Clocks from "../../../../time/Clocks.js"
 import { grantedTurns, maxStops, nextTurn, pause, quietTurns } from "./Bench.js"
 import { RealWork, serviceOf } from "./RealWork.js"
 
 /** The real time that the work at one moment may take. */
 const patienceMillis = 3_000
 
-export const millisToAdvance = (duration: Duration.DurationInput): Effect.Effect<number> =>
-  Duration.toMillis(duration) < Infinity && !String(duration).startsWith("-")
-    ? Effect.succeed(Duration.toMillis(duration))
+export const millisToAdvance = (duration: Duration.Input): Effect.Effect<number> =>
+  clampedMillis(duration) < Infinity && !String(duration).startsWith("-")
+    ? Effect.succeed(clampedMillis(duration))
     : Effect.die(new RangeError("`advance` needs a finite duration that is not negative"))
 
 /** Waits until nothing is left to do at this time. Returns the time until the next reminder. */
@@ -37,9 +39,9 @@ const idle = Effect.fnUntraced(function*({ env, env: { tasks }, hosting }: Node,
   return rest
 })
 
-export const advanceTestClock = (duration: Duration.DurationInput): Effect.Effect<void, never, DurableActors> =>
+export const advanceTestClock = (duration: Duration.Input): Effect.Effect<void, never, DurableActors> =>
   Effect.scoped(Effect.gen(function*() {
-    const [millis, node, clock] = [yield* millisToAdvance(duration), yield* DurableActors, yield* Effect.clock]
+    const [millis, node, clock] = [yield* millisToAdvance(duration), yield* DurableActors, yield* settlingClock]
     const testClock = Clocks.asTestClock(clock)
     if (testClock === undefined || node.env.tasks.mode !== onTestClock) {
       return yield* Effect.die(new Error("`advance` needs a TestClock, for the test and for the layer of its node"))
@@ -51,7 +53,7 @@ export const advanceTestClock = (duration: Duration.DurationInput): Effect.Effec
     )
     yield* Effect.acquireRelease(Effect.sync(() => work.hook.enable()), () => Effect.sync(() => work.hook.disable()))
     // oxlint-disable-next-line house/no-wall-clock -- only the test sets a TestClock
-    let now = Clocks.timeOfDay(clock)
+    let now = clock.currentTimeMillisUnsafe()
     const end = now + millis
     yield* testClock.setTime(now) // this ends the real timer with which it warns of a clock that nobody moves
     for (let stops = 0; stops < maxStops; stops++) {

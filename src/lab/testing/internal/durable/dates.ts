@@ -1,15 +1,15 @@
 /** Lets `Date` show the time of a test to its own code. Other tests may run beside it. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import { createHook, executionAsyncResource } from "node:async_hooks"
 import type { Tasks } from "../../../../durable/actors/internal/runtime/Tasks.js"
-import * as Fibers from "../../../../edition/Fibers.js"
 import * as Globals from "../Globals.js"
 import type { ManualClock } from "./ManualClock.js"
 import { once, serviceOf } from "./RealWork.js"
 
-export class DateClock extends Context.Tag("synod/DurableActorTest/DateClock")<DateClock, ManualClock>() {}
+export class DateClock extends Context.Service<DateClock, ManualClock>()("synod/DurableActorTest/DateClock") {}
 
 /** A node calls its handlers outside of fibers too. */
 let running: ManualClock | undefined
@@ -18,7 +18,7 @@ let running: ManualClock | undefined
 const resources = new Map<ManualClock, WeakSet<object>>()
 
 const clockHere = (): ManualClock | undefined => {
-  const fiber = Fibers.current()
+  const fiber = Fiber.getCurrent()
   // the fibers of all tests share the callbacks of one scheduler
   if (fiber !== undefined) return serviceOf(fiber, DateClock) ?? running
   return running ?? [...resources].find(([, own]) => own.has(executionAsyncResource()))?.[0]

@@ -1,7 +1,7 @@
 /** `DurableActorTest.run` without its types. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
@@ -18,8 +18,10 @@ import { typeOf } from "../../../../durable/actors/internal/schemas/ActorType.js
 import { type Options as NodeOptions, type Settings, settingsOf } from "../../../../durable/actors/internal/settings.js"
 import { assertKnown } from "../../../../durable/actors/internal/stores/options.js"
 import type { Behavior, Code, Type } from "../../../../durable/actors/internal/types.js"
-import * as Requests from "../../../../edition/Requests.js"
-import { tagOf } from "../../../../edition/Schemas.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Requests from "../../../../fibers/Requests.js"
+import { settlingClock } from "../../../../fibers/testClock.js"
+import { tagOf } from "../../../../network/codec/tree/Schemas.js"
 import { withVerdicts } from "../../../story/verdicts.js"
 import { millisToAdvance } from "./advance.js"
 import { Bench } from "./Bench.js"
@@ -30,7 +32,7 @@ interface Options extends Contents, NodeOptions {
   readonly jobs?: Code["jobs"]
   readonly others?: ReadonlyArray<Type<never> | Behavior<never>>
   readonly workflows?: Layer.Layer<never, unknown>
-  readonly patience?: Duration.DurationInput
+  readonly patience?: Duration.Input
 }
 
 export const run = <A, E>(
@@ -56,7 +58,7 @@ export const run = <A, E>(
     if (state !== undefined || collections !== undefined) yield* store(behavior, id, { collections, state }, settings)
     const stubs = new Set(others.flatMap((other) => "code" in other ? [] : [other.name]))
     const journal = Option.getOrUndefined(yield* Effect.serviceOption(Journal))
-    const bench = new Bench(yield* Effect.clock, Duration.toMillis(patience), stubs, journal)
+    const bench = new Bench(yield* settlingClock, clampedMillis(patience), stubs, journal)
     let attached = Context.empty()
     const around = yield* Effect.context<never>()
     const ownOf = (context: Context.Context<never>) => Requests.without(context, around)
@@ -117,15 +119,14 @@ const handleOf = (bench: Bench, type: Type<never>, id: string): object => {
     ask: (request: Tagged, options?: CallOptions) => send("ask", request, options),
     tell: (message: Tagged, options?: CallOptions) =>
       send(options?.caller === undefined ? "tell" : "execute", message, options),
-    advance: (duration: Duration.DurationInput) =>
-      Effect.flatMap(millisToAdvance(duration), (millis) => bench.advance(millis)),
+    advance: (duration: Duration.Input) => Effect.flatMap(millisToAdvance(duration), (millis) => bench.advance(millis)),
     settle,
-    state: Effect.zipRight(settle, stateOf(target)),
-    rows: (collection: string) => Effect.zipRight(settle, rowsOf(target, collection)),
+    state: Effect.andThen(settle, stateOf(target)),
+    rows: (collection: string) => Effect.andThen(settle, rowsOf(target, collection)),
     sent: all(({ sends }) => sends.map(({ message, to }) => ({ type: to.type, id: to.id, message }))),
     published: all(({ events }) => events),
     jobs: all(({ jobs }) => jobs.map(({ job }) => job)),
-    scheduled: Effect.zipRight(settle, remindersOf(target)),
+    scheduled: Effect.andThen(settle, remindersOf(target)),
     other: (type: Type<never>, id: string) => handleOf(bench, type, id)
   }
 }

@@ -8,7 +8,6 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import { sequential } from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -16,7 +15,8 @@ import * as Scope from "effect/Scope"
 import { SimulatedNode } from "../../../../cluster/internal/simulated.js"
 import * as Choice from "../../../../core/Choice.js"
 import type { NodeId } from "../../../../core/NodeId.js"
-import { mutedWhile } from "../../../../edition/Loggers.js"
+import { mutedWhile } from "../../../../fibers/Loggers.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { NetworkService } from "../../../../network/Network.js"
 import * as MemoryDisk from "../../../../storage/MemoryDisk.js"
 import type { StorageService } from "../../../../storage/Storage.js"
@@ -28,7 +28,7 @@ export type Program = Layer.Layer<never, unknown, never>
 
 /** A `TestClock` moves only when a test moves it, and nodes need time to pass for every election and retry. */
 export const onRealClock = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.withClock(effect, Clock.make())
+  Effect.provideService(effect, Clock.Clock, Clock.Clock.defaultValue())
 
 /** One process of a node, from its start to its end. */
 class Process {
@@ -45,12 +45,12 @@ class Process {
     readonly ready: Deferred.Deferred<Context.Context<Scope.Scope>, NodeDown>,
     readonly gone: Deferred.Deferred<never, NodeDown>,
     /** The channels that it has joined. A kill leaves them at once, so that the next process can join them. */
-    readonly links: Scope.CloseableScope
+    readonly links: Scope.Closeable
   ) {}
 
   end(down: NodeDown): Effect.Effect<void> {
     this.down ??= down
-    return Effect.asVoid(Effect.zipRight(Deferred.fail(this.ready, this.down), Deferred.fail(this.gone, this.down)))
+    return Effect.asVoid(Effect.andThen(Deferred.fail(this.ready, this.down), Deferred.fail(this.gone, this.down)))
   }
 }
 
@@ -75,7 +75,7 @@ export class LiveNode {
   })
 
   readonly restart = (options: { readonly disk?: string | undefined; readonly layer?: Program | undefined } = {}) =>
-    Effect.uninterruptible(Effect.gen(this, function*() {
+    Effect.uninterruptible(Effect.gen({ self: this }, function*() {
       yield* this.kill
       if (options.disk === "blank") this.disk = blankDisk()
       this.program = options.layer ?? this.program
@@ -89,21 +89,21 @@ export class LiveNode {
     }))
 
   readonly run = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | NodeDown> =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const process = this.process!
       if (process.down !== undefined) return yield* process.down
-      const services = yield* Deferred.await(process.ready)
+      const services = yield* Microtask.awaitDeferred(process.ready)
       const context = Context.merge(yield* Effect.context<never>(), services)
       // the interface of a node declares the services of its layer
       const call = Effect.provide(onRealClock(effect as Effect.Effect<A, E>), context)
-      const fiber = yield* this.fork(Effect.raceFirst(call, Deferred.await(process.gone)))
+      const fiber = yield* this.fork(Effect.raceFirst(call, Microtask.awaitDeferred(process.gone)))
       return yield* Effect.onInterrupt(
-        Effect.raceFirst(Effect.flatten(Fiber.await(fiber)), Deferred.await(process.gone)),
+        Effect.raceFirst(Effect.flatten(Fiber.await(fiber)), Microtask.awaitDeferred(process.gone)),
         () => this.fork(Fiber.interrupt(fiber))
       )
     })
 
-  readonly kill: Effect.Effect<void> = Effect.uninterruptible(Effect.gen(this, function*() {
+  readonly kill: Effect.Effect<void> = Effect.uninterruptible(Effect.gen({ self: this }, function*() {
     const { process } = this
     if (process === undefined || process.isKilled) return
     process.isKilled = true
@@ -111,15 +111,15 @@ export class LiveNode {
     this.disk.journals.crash(this.name)
     yield* process.end(new NodeDown({ node: this.name, reason: "killed" }))
     yield* Scope.close(process.links, Exit.void)
-    yield* this.fork(mutedWhile(() => true, Effect.zipRight(Effect.all(process.ends), Fiber.interrupt(process.main!))))
+    yield* this.fork(mutedWhile(() => true, Effect.andThen(Effect.all(process.ends), Fiber.interrupt(process.main!))))
   }))
 
-  readonly stop: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly stop: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const process = this.process!
     if (process.down !== undefined) return
     yield* process.end(new NodeDown({ node: this.name, reason: "stopped" }))
-    const exit = yield* Effect.zipRight(Fiber.interrupt(process.main!), Fiber.await(process.main!))
-    if (Exit.isFailure(exit) && Cause.isDie(exit.cause)) return yield* Effect.die(Cause.squash(exit.cause))
+    const exit = yield* Effect.andThen(Fiber.interrupt(process.main!), Fiber.await(process.main!))
+    if (Exit.isFailure(exit) && Cause.hasDies(exit.cause)) return yield* Effect.die(Cause.squash(exit.cause))
   })
 
   private serve(process: Process): Effect.Effect<unknown, unknown> {
@@ -154,12 +154,12 @@ export class LiveNode {
         Effect.gen(function*() {
           if (process.isKilled) return yield* Effect.interrupt
           const link = yield* Effect.acquireRelease(
-            Scope.fork(process.links, sequential),
+            Scope.fork(process.links, "sequential"),
             (scope) => Scope.close(scope, Exit.void)
           )
           const receive: typeof options.receive = (from, message) =>
             process.isKilled ? undefined : options.receive(from, message)
-          const endpoint = yield* Scope.extend(network.join({ ...options, receive }), link)
+          const endpoint = yield* Scope.provide(network.join({ ...options, receive }), link)
           const send: typeof endpoint.send = (to, message) => process.isKilled ? undefined : endpoint.send(to, message)
           return { ...endpoint, send }
         })

@@ -1,12 +1,12 @@
 /** The nodes of a `TestCluster` outside the simulator: on the memory network, behind `FaultInjection`. */
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Layer from "effect/Layer"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../../../core/NodeId.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import { buildFresh } from "../../../../fibers/Instances.js"
 import * as FaultInjection from "../../../../network/FaultInjection.js"
 import * as Grudge from "../../../../network/Grudge.js"
 import * as Network from "../../../../network/Network.js"
@@ -18,7 +18,7 @@ type Group = LiveNode | ReadonlyArray<LiveNode>
 
 export const make = (links: LinkFaults) =>
   onRealClock(Effect.gen(function*() {
-    const hub = Context.get(yield* Layer.build(Network.layerMemory({ serialise: true })), Network.Network)
+    const hub = Context.get(yield* buildFresh(Network.layerMemory({ serialise: true })), Network.Network)
     const { control, decorated } = yield* FaultInjection.make(hub, { faults: links })
     const nodes = new Set<LiveNode>()
     const fork = yield* tracked(Effect.suspend(() => Effect.forEach(nodes, ({ kill }) => kill, { discard: true })))
@@ -57,19 +57,19 @@ export const make = (links: LinkFaults) =>
           cuts = [...cuts, ...pairsOf(from, to, direction)]
           return control.partition(grudgeOf(cuts))
         }),
-      slow: (from: Group, to: Group, delay: Duration.DurationInput, direction?: Direction) =>
+      slow: (from: Group, to: Group, delay: Duration.Input, direction?: Direction) =>
         Effect.suspend(() =>
           setLinks(
             from,
             to,
-            { delay: { _tag: "Constant", millis: Duration.toMillis(valid("slow", delay)) } },
+            { delay: { _tag: "Constant", millis: clampedMillis(valid("slow", delay)) } },
             direction
           )
         ),
       setLinks,
       heal: Effect.suspend(() => {
         cuts = []
-        return Effect.zipRight(control.heal, nodes.size > 1 ? setLinks([...nodes], [...nodes], {}) : Effect.void)
+        return Effect.andThen(control.heal, nodes.size > 1 ? setLinks([...nodes], [...nodes], {}) : Effect.void)
       })
     }
   }))
@@ -83,10 +83,10 @@ const grudgeOf = (cuts: ReadonlyArray<readonly [from: NodeId.NodeId, to: NodeId.
  */
 const tracked = (endAll: Effect.Effect<void>) =>
   Effect.gen(function*() {
-    const runFork = Runtime.runFork(yield* Effect.interruptible(Effect.runtime<never>()))
+    const runFork = Effect.runForkWith(yield* Effect.interruptible(Effect.context<never>()))
     const fibers = new Set<Fiber.Fiber<unknown, unknown>>()
     yield* Effect.addFinalizer(() =>
-      Effect.zipRight(endAll, Effect.suspend(() => Effect.forEach([...fibers], (fiber) => Fiber.await(fiber))))
+      Effect.andThen(endAll, Effect.suspend(() => Effect.forEach([...fibers], (fiber) => Fiber.await(fiber))))
     )
     return <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<Fiber.Fiber<A, E>> =>
       Effect.sync(() => {

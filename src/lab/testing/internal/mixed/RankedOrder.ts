@@ -85,7 +85,7 @@ export class RankedOrder implements Order, Steering {
   }
 
   /** A fiber that is started or resumed gets a rank too. Only a handler begins in the turn of its message. */
-  nestedQuota(fiber: Fiber.RuntimeFiber<unknown, unknown>): number {
+  nestedQuota(fiber: Fiber.Fiber<unknown, unknown>): number {
     if (!this.isActive) return this.random.nestedQuota(fiber)
     return fiber === this.running?.actor?.fiber ? this.quota() : 0
   }

@@ -77,7 +77,7 @@ export class Defects {
 
   /** Called when the layer has failed. Its defects have been added before. */
   failLayer(cause: Cause.Cause<unknown>): void {
-    if (this.isDiskFaulty || Cause.isDie(cause)) return
+    if (this.isDiskFaulty || Cause.hasDies(cause)) return
     const source = "its layer has failed, and the test has not looked at the node"
     this.unseen ??= { defect: Cause.squash(cause), source, millis: this.simulation.timers.now, calls: new Set() }
   }

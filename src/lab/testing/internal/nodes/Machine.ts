@@ -2,18 +2,18 @@
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
-import * as Runtime from "effect/Runtime"
 import * as Scope from "effect/Scope"
 import { Dispatcher } from "../../../../actor/Dispatcher.js"
 import { algorithmOf } from "../../../../cluster/internal/algorithms.js"
 import { SimulatedNode } from "../../../../cluster/internal/simulated.js"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Fibers from "../../../../edition/Fibers.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { interrupt } from "../../../../fibers/resumption.js"
 import { Network } from "../../../../network/Network.js"
+import * as OldRuntime from "../../../../old/Runtime.js"
 import type * as DiskFaults from "../../../../storage/DiskFaults.js"
 import { Storage } from "../../../../storage/Storage.js"
 import { NodeDown } from "../../SimulationError.js"
@@ -27,7 +27,7 @@ import type { Wires } from "./Wires.js"
 /** A layer, and the services that the test gives to it. */
 export interface Program {
   readonly layer: Layer.Layer<never, unknown, never>
-  readonly runtime: Runtime.Runtime<never>
+  readonly runtime: Context.Context<never>
 }
 
 /** What all nodes of a cluster share. */
@@ -43,19 +43,19 @@ type Down = NodeDown["reason"]
 
 /** A call of `run`. */
 interface Call {
-  readonly begin: (runtime: Runtime.Runtime<never>) => void
+  readonly begin: (runtime: Context.Context<never>) => void
   readonly fail: (error: NodeDown) => void
-  fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined
+  fiber: Fiber.Fiber<unknown, unknown> | undefined
 }
 
 /** One process of a node, from its start to its end. */
 interface Incarnation {
   readonly process: Process
-  readonly main: Fiber.RuntimeFiber<never, unknown>
+  readonly main: Fiber.Fiber<never, unknown>
   readonly calls: Set<Call>
   readonly stoppers: Array<(result: Effect.Effect<Leaks>) => void>
   /** The services of the node, after its layer is built. */
-  runtime: Runtime.Runtime<never> | undefined
+  runtime: Context.Context<never> | undefined
   isStopping: boolean
 }
 
@@ -125,7 +125,7 @@ export class Machine {
   /** The services of the present process, after its layer is built. */
   get services(): Context.Context<never> | undefined {
     const runtime = this.present?.runtime
-    return runtime && Fibers.servicesOf(runtime)
+    return runtime && runtime
   }
 
   private report(kind: Event["kind"], text: string, leaks?: Leaks): void {
@@ -163,14 +163,14 @@ export class Machine {
       Context.add(Dispatcher, simulation.turnsOf(process))
     )
     const { layer, runtime } = this.program
-    const serve = Effect.scoped(Effect.gen(this, function*() {
+    const serve = Effect.scoped(Effect.gen({ self: this }, function*() {
       const services = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, yield* Effect.scope)
       const { calls } = incarnation
       // it closes after the calls have ended, and before the layer
-      const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+      const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
       yield* Effect.addFinalizer(() => Fiber.interruptAll([...calls].flatMap(({ fiber }) => fiber ?? [])))
-      const ready = Runtime.updateContext(
-        yield* Effect.runtime<never>(),
+      const ready = OldRuntime.updateContext(
+        yield* Effect.context<never>(),
         () => Context.add(Context.merge(own, services), Scope.Scope, scope)
       )
       if (incarnation.isStopping) return yield* Effect.never
@@ -179,7 +179,7 @@ export class Machine {
       this.report("ready", "is ready")
       return yield* Effect.never
     }))
-    const main = process.fork(Runtime.updateContext(runtime, (services) => Context.merge(services, own)), serve)
+    const main = process.fork(OldRuntime.updateContext(runtime, (services) => Context.merge(services, own)), serve)
     const incarnation: Incarnation = {
       process,
       main,
@@ -199,8 +199,8 @@ export class Machine {
   private exit({ isStopping, process, runtime, stoppers }: Incarnation, exit: Exit.Exit<never, unknown>): void {
     const cause = Exit.isFailure(exit) ? exit.cause : Cause.empty
     const leaks = this.surroundings.simulation.leaksOf(process)
-    const hasFailed = runtime === undefined && !(isStopping && Cause.isInterruptedOnly(cause))
-    const result = hasFailed || Cause.isInterruptedOnly(cause) ? Effect.succeed(leaks) : Effect.die(Cause.squash(cause))
+    const hasFailed = runtime === undefined && !(isStopping && Cause.hasInterruptsOnly(cause))
+    const result = hasFailed || Cause.hasInterruptsOnly(cause) ? Effect.succeed(leaks) : Effect.die(Cause.squash(cause))
     for (const resume of stoppers.splice(0)) resume(result)
     if (hasFailed) {
       this.defects.failLayer(cause)
@@ -263,8 +263,8 @@ export class Machine {
     let result: Effect.Effect<Leaks> | undefined
     present.stoppers.push((given) => result = given)
     present.isStopping = true
-    Fibers.interrupt(present.main)
-    return Effect.async((resume) => result === undefined ? void present.stoppers.push(resume) : resume(result))
+    interrupt(present.main)
+    return Microtask.callback((resume) => result === undefined ? void present.stoppers.push(resume) : resume(result))
   }
 
   pause(): void {
@@ -330,7 +330,7 @@ export class Machine {
       let cancel: (() => void) | undefined
       // not the canceler of `async`, which Effect skips if the fiber is interrupted right after the registration
       return Effect.onInterrupt(
-        Effect.async<A, E | NodeDown>((resume) => void (cancel = this.call(effect, context, resume))),
+        Microtask.callback<A, E | NodeDown>((resume) => void (cancel = this.call(effect, context, resume))),
         () => Effect.sync(() => cancel?.())
       )
     })
@@ -352,12 +352,15 @@ export class Machine {
       fiber: undefined,
       fail: (error) => resume(Effect.fail(error)),
       begin: (runtime) => {
-        const fiber = present.process.fork(Runtime.updateContext(runtime, (own) => Context.merge(context, own)), effect)
+        const fiber = present.process.fork(
+          OldRuntime.updateContext(runtime, (own) => Context.merge(context, own)),
+          effect
+        )
         call.fiber = fiber
         this.surroundings.simulation.awaited.add(fiber)
         fiber.addObserver((exit) => {
           present.calls.delete(call)
-          const isStopped = present.isStopping && Exit.isInterrupted(exit)
+          const isStopped = present.isStopping && Exit.hasInterrupts(exit)
           this.defects.endCall(call, isAwaited && !isStopped && Exit.isFailure(exit) ? exit.cause : undefined)
           resume(isStopped ? stopped() : exit)
         })
@@ -367,7 +370,7 @@ export class Machine {
     if (present.runtime !== undefined) call.begin(present.runtime)
     return () => {
       isAwaited = false
-      if (call.fiber !== undefined) return Fibers.interrupt(call.fiber)
+      if (call.fiber !== undefined) return interrupt(call.fiber)
       present.calls.delete(call)
       this.defects.endCall(call)
     }

@@ -6,12 +6,11 @@
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import type { Choice } from "../../../../core/Choice.js"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Sides from "../../../../edition/Sides.js"
 import { decodeSync, encodeSync } from "../../../../network/Codec.js"
 import * as Grudge from "../../../../network/Grudge.js"
 import * as Links from "../../../../network/internal/faults/links.js"
@@ -235,7 +234,7 @@ export class Wires {
       Effect.flatMap(Scope.make(), (scope) =>
         Effect.suspend(() => {
           if (options.node !== name) {
-            return Effect.dieMessage(`node ${name} joins the network as ${options.node}: use the same name`)
+            return Effect.die(new Error(`node ${name} joins the network as ${options.node}: use the same name`))
           }
           const receiver = new Receiver(process, address, options, this.buffers)
           const close: Effect.Effect<void> = Effect.sync(() => {
@@ -253,7 +252,7 @@ export class Wires {
           return Effect.acquireRelease(
             Effect.suspend(() => {
               own.add(close)
-              return Effect.runSyncExit(Scope.extend(joining, scope))
+              return Effect.runSyncExit(Scope.provide(joining, scope))
             }),
             () => close
           ).pipe(Effect.map((endpoint) => this.endpointOf(endpoint, receiver)))
@@ -313,11 +312,11 @@ export class Wires {
       endpoint.send(target, new RawFrame(bytes) as M) // the hub takes it in place of any message
       this.remark = ""
     }
-    const encoded = Either.try(() => encodeSync(options.codec, message))
-    if (Either.isLeft(encoded)) return endpoint.send(to, message) // the hub refuses it
+    const encoded = Result.try(() => encodeSync(options.codec, message))
+    if (Result.isFailure(encoded)) return endpoint.send(to, message) // the hub refuses it
 
-    const frame = Sides.right(encoded)
-    const garbled = liar.garble(frame, (bytes) => Either.isRight(Either.try(() => decodeSync(options.codec, bytes))))
+    const frame = encoded.success
+    const garbled = liar.garble(frame, (bytes) => Result.isSuccess(Result.try(() => decodeSync(options.codec, bytes))))
     send(to, garbled ?? frame, garbled === undefined ? "" : " (garbled)")
     liar.replay(frame, (choice) =>
       process.enter(() =>

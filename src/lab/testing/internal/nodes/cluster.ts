@@ -1,14 +1,14 @@
 /** Creates a cluster, and the interface of each of its machines. */
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Inspectable from "effect/Inspectable"
+import * as Fiber from "effect/Fiber"
+import * as Formatter from "effect/Formatter"
 import * as Layer from "effect/Layer"
-import type * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import type { Choice } from "../../../../core/Choice.js"
 import * as NodeId from "../../../../core/NodeId.js"
-import * as Fibers from "../../../../edition/Fibers.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import { buildFresh } from "../../../../fibers/Instances.js"
 import { makeMemory } from "../../../../network/internal/memory/memory.js"
 import { Network } from "../../../../network/Network.js"
 import { byChance, drawSpeeds } from "../mixed/speeds.js"
@@ -27,8 +27,8 @@ import { type Disturbance, Wires } from "./Wires.js"
 /** The interfaces declare the services of a layer, and the node provides the rest. So a machine needs no types. */
 const programOf = (layer: unknown): Effect.Effect<Program> =>
   Effect.map(
-    Effect.runtime<never>(),
-    (runtime: Runtime.Runtime<never>) => ({ layer: layer as Program["layer"], runtime })
+    Effect.context<never>(),
+    (runtime: Context.Context<never>) => ({ layer: layer as Program["layer"], runtime })
   )
 
 const machinesOfNodes = new WeakMap<Node<never>, Machine>()
@@ -37,7 +37,7 @@ const machinesOfNodes = new WeakMap<Node<never>, Machine>()
 export const machineOf = (node: Node<never>): Machine => {
   const machine = machinesOfNodes.get(node)
   if (machine === undefined) {
-    throw new RangeError(`expected a node that \`start\` has returned, got ${Inspectable.stringifyCircular(node)}`)
+    throw new RangeError(`expected a node that \`start\` has returned, got ${Formatter.formatJson(node)}`)
   }
   return machine
 }
@@ -72,7 +72,7 @@ const nodeOf = <A>(machine: Machine, owner: Owner): Node<A> => {
     lie: (lie) =>
       owner.simulation.search === undefined
         ? Effect.sync(() => void machine.lie(valid("lie", lie)))
-        : Effect.dieMessage("a lie needs a seed: use it with it.sim or Deterministic"),
+        : Effect.die(new Error("a lie needs a seed: use it with it.sim or Deterministic")),
     twin: (options = {}) => Effect.sync(() => nodeOf(owner.startTwin(machine, valid("twin", options)), owner))
   }
   machinesOfNodes.set(node, machine)
@@ -135,7 +135,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
     const choice = simulation.addCluster()
     const buffers = new Buffers(given.network, simulation.warn)
     const memory = makeMemory({ serialise: true, schedule: (deliver) => deliver() }, buffers.refusal)
-    const hub = Context.get(yield* Layer.build(Layer.effect(Network, memory)), Network)
+    const hub = Context.get(yield* buildFresh(Layer.effect(Network, memory)), Network)
     const speedOf = simulation.steering === undefined ? byChance : drawSpeeds(choice.fork("speeds"))
     const wires = new Wires(simulation, hub, buffers, choice, links, speedOf)
     const report = (event: Event): void => {
@@ -189,7 +189,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
         setLinks(
           from,
           to,
-          () => ({ delay: { _tag: "Constant", millis: Duration.toMillis(valid("slow", delay)) } }),
+          () => ({ delay: { _tag: "Constant", millis: clampedMillis(valid("slow", delay)) } }),
           direction
         ),
       setLinks: (from, to, faults, direction) => setLinks(from, to, () => valid("setLinks", faults), direction),
@@ -206,11 +206,11 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
       }),
       nemesis: (options) =>
         Effect.suspend(() => {
-          Fibers.current()?.addObserver((exit) => {
+          Fiber.getCurrent()?.addObserver((exit) => {
             if (exit._tag === "Failure") simulation.forbidSuccess(exit.cause)
           })
           if (simulation.search !== undefined) {
-            return Effect.dieMessage("a nemesis needs a seed: use it with it.sim or Deterministic")
+            return Effect.die(new Error("a nemesis needs a seed: use it with it.sim or Deterministic"))
           }
           const { nodes } = valid("nemesis", options)
           const targets = () =>

@@ -5,11 +5,13 @@
  * Most seeds of the strategy `mixed` aim their faults: each one comes right after a `Moment`, and hits the node that had it.
  */
 import * as Cause from "effect/Cause"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { chance, type Choice } from "../../../../core/Choice.js"
 import type { NodeId } from "../../../../core/NodeId.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as OldEffect from "../../../../old/Effect.js"
 import type { Moments } from "../mixed/Moments.js"
 import type { Simulation } from "../Simulator.js"
 import { lies } from "./Liar.js"
@@ -105,8 +107,8 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
       victim.defects.add(Cause.die(error), "it does not stop")
     }
     return {
-      course: Effect.zipRight(stop, Effect.sleep(millis)),
-      completion: Effect.timeoutTo(Effect.interruptible(stop), {
+      course: Effect.andThen(stop, Effect.sleep(millis)),
+      completion: OldEffect.timeoutTo(Effect.interruptible(stop), {
         duration: stopMillis,
         onSuccess: () => {},
         onTimeout
@@ -173,9 +175,9 @@ const mayLie = (machines: ReadonlyArray<Machine>, maxLiars: number): ReadonlyArr
 
 const settingsOf = (options: NemesisOptions) => {
   const { faults = usualFaults, maxDrift = 0, maxLiars = 1, maxLostDisks = 0 } = options
-  const duration = Duration.toMillis(options.duration)
-  const interval = Math.round(Duration.toMillis(options.interval ?? 500))
-  const maxSkew = Duration.toMillis(options.maxSkew ?? 60_000)
+  const duration = clampedMillis(options.duration)
+  const interval = Math.round(clampedMillis(options.interval ?? 500))
+  const maxSkew = clampedMillis(options.maxSkew ?? 60_000)
   const unknown = faults.find((fault) => !allFaults.includes(fault))
   const problem = unknown !== undefined
     ? `${JSON.stringify(unknown)} is not one of ${allFaults.join(", ")}`
@@ -217,7 +219,7 @@ const strikeAimed = (
 ): Effect.Effect<void, never, Scope.Scope> => {
   const end = moments.now + millis
   let cancel: (() => void) | undefined
-  const struck = Effect.async<unknown, never, Scope.Scope>((resume) => {
+  const struck = Microtask.callback<unknown, never, Scope.Scope>((resume) => {
     // the fault begins in the callback, because this fiber may have to wait for its turn
     cancel = moments.aim(choice, millis, machines.map(({ name }) => name), (node) => {
       try {
@@ -279,7 +281,7 @@ export const nemesis = (
       count(options.faults === undefined ? "fault" : fault, true)
       active.set(end, episode)
       if (isOfOne) busy.add(victim)
-      return Effect.forkScoped(Effect.map(episode.course ?? Effect.sleep(millis), end))
+      return Microtask.forkScoped(Effect.map(episode.course ?? Effect.sleep(millis), end))
     }
 
     // each step has its own stream, so that it draws the same fault at the same time when earlier ones are removed

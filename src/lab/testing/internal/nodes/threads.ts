@@ -1,8 +1,6 @@
 /** The worker threads of a simulated node. Each is a process of the simulation, and runs the program of a real thread. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as FiberRef from "effect/FiberRef"
-import * as Runtime from "effect/Runtime"
 import { EventEmitter } from "node:events"
 import type { MessagePort } from "node:worker_threads"
 import { Dispatcher } from "../../../../actor/Dispatcher.js"
@@ -10,6 +8,7 @@ import type { Assignment } from "../../../../actor/internal/threads/control.js"
 import { type ThreadHandle, ThreadPlatform } from "../../../../actor/internal/threads/platform.js"
 import { type Served, serveOn } from "../../../../actor/internal/threads/serve.js"
 import * as NodeId from "../../../../core/NodeId.js"
+import * as OldRuntime from "../../../../old/Runtime.js"
 import * as Globals from "../Globals.js"
 import { currentProcess, MachineClock, type Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
@@ -57,9 +56,9 @@ export class Threads {
 
   /** Lets the actors that an effect spawns have their threads here. It must run at a node. */
   provide<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const simulation = Globals.current() as unknown as Simulation // nodes exist only in a simulation
-      const [parent, runtime] = [(yield* FiberRef.get(currentProcess))!, yield* Effect.runtime<never>()]
+      const [parent, runtime] = [(yield* currentProcess)!, yield* Effect.context<never>()]
       const channel = () => {
         const [port1, port2] = [new Port(simulation, parent), new Port(simulation, parent)]
         return { port1: Object.assign(port1, { other: port2 }), port2: Object.assign(port2, { other: port1 }) }
@@ -81,7 +80,7 @@ export class Threads {
         this.running.add(kill)
         const services = Context.make(Dispatcher, simulation.turnsOf(thread))
         thread.fork(
-          Runtime.updateContext(runtime, () => services),
+          OldRuntime.updateContext(runtime, () => services),
           serveOn(control as unknown as MessagePort, assignment, this.behavior)
         )
           .addObserver(() => simulation.timers.after(1, () => end(0)))

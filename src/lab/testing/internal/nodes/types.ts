@@ -252,13 +252,13 @@ export type Fault =
  */
 export interface NemesisOptions {
   /** How long it draws faults. */
-  readonly duration: Duration.DurationInput
+  readonly duration: Duration.Input
   /** The nodes that it disturbs. A function is called before each fault. Defaults to all nodes of the cluster. */
   readonly nodes?: ReadonlyArray<Node<never>> | (() => ReadonlyArray<Node<never>>) | undefined
   /** The faults that it draws. Defaults to all but the lies. */
   readonly faults?: ReadonlyArray<Fault> | undefined
   /** The mean time between two faults. A fault lasts up to four times as long. Defaults to 500 ms. */
-  readonly interval?: Duration.DurationInput | undefined
+  readonly interval?: Duration.Input | undefined
   /** The maximum number of faults `wipe` and `damage` together. Defaults to 0. */
   readonly maxLostDisks?: number | undefined
   /**
@@ -273,7 +273,7 @@ export interface NemesisOptions {
    */
   readonly allows?: ((fault: Fault, node: NodeId | undefined) => boolean) | undefined
   /** The largest offset of a time of day. No clock is set to a time before 0. Defaults to 1 minute. */
-  readonly maxSkew?: Duration.DurationInput | undefined
+  readonly maxSkew?: Duration.Input | undefined
   /** The largest error in the speed of a clock, as a fraction: 0.01 is one percent. Defaults to 0. */
   readonly maxDrift?: number | undefined
 }
@@ -297,7 +297,7 @@ export interface Cluster {
   /** Cuts the links between two groups, in addition to earlier cuts. Messages in flight are lost. */
   readonly cut: (from: Group, to: Group, direction?: Direction) => Effect.Effect<void>
   /** Delays the messages between two groups. */
-  readonly slow: (from: Group, to: Group, delay: Duration.DurationInput, direction?: Direction) => Effect.Effect<void>
+  readonly slow: (from: Group, to: Group, delay: Duration.Input, direction?: Direction) => Effect.Effect<void>
   /** Sets the faults of the links between two groups. */
   readonly setLinks: (from: Group, to: Group, faults: LinkFaults, direction?: Direction) => Effect.Effect<void>
   /**
@@ -322,7 +322,7 @@ export interface Cluster {
  */
 export interface EventuallyOptions {
   /** The limit for all attempts together, in virtual time. */
-  readonly within: Duration.DurationInput
+  readonly within: Duration.Input
   /** The time between two attempts. Defaults to 50 ms. */
-  readonly interval?: Duration.DurationInput | undefined
+  readonly interval?: Duration.Input | undefined
 }

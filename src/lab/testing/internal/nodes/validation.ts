@@ -1,13 +1,15 @@
 /** Checks the arguments of tests. Test runners do not check types, and an option that is ignored is a missing fault. */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import * as ParseResult from "effect/ParseResult"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import * as SchemaParser from "effect/SchemaParser"
 import { isNodeId } from "../../../../core/NodeId.js"
-import * as Sides from "../../../../edition/Sides.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as OldDuration from "../../../../old/Duration.js"
+import * as OldParseResult from "../../../../old/ParseResult.js"
+import * as OldSchema from "../../../../old/Schema.js"
 import { defaultStrategy } from "../Order.js"
 import { lies } from "./Liar.js"
 
@@ -28,7 +30,7 @@ const duration = (description: string, test: (millis: number) => boolean) =>
     typeof value === "number"
       ? test(value)
       : !(typeof value === "string" && value.startsWith("-")) &&
-        Option.exists(Duration.decodeUnknown(value), (decoded) => test(Duration.toMillis(decoded))))
+        Option.exists(OldDuration.decodeUnknown(value), (decoded) => test(clampedMillis(decoded))))
 
 const isMillis = (value: number) => value >= 0 && Number.isFinite(value)
 const probability = number("a probability from 0 to 1", (value) => value >= 0 && value <= 1)
@@ -45,17 +47,21 @@ const ascending = (...keys: ReadonlyArray<string>) => (value: Readonly<Record<st
 
 const delays = {
   Constant: TaggedStruct("Constant", { millis }),
-  Uniform: TaggedStruct("Uniform", { min: millis, max: millis }).pipe(Schema.filter(ascending("min", "max"))),
-  Exponential: TaggedStruct("Exponential", { min: millis, mean: millis }).pipe(Schema.filter(ascending("min", "mean"))),
+  Uniform: TaggedStruct("Uniform", { min: millis, max: millis }).pipe(
+    Schema.check(Schema.makeFilter(ascending("min", "max")))
+  ),
+  Exponential: TaggedStruct("Exponential", { min: millis, mean: millis }).pipe(
+    Schema.check(Schema.makeFilter(ascending("min", "mean")))
+  ),
   LongTail: TaggedStruct("LongTail", { min: millis, typical: millis, tail: millis, probability }).pipe(
-    Schema.filter(ascending("min", "typical", "tail"))
+    Schema.check(Schema.makeFilter(ascending("min", "typical", "tail")))
   )
 }
 
 const delay = satisfying(
   `a delay such as { _tag: "Uniform", min: 1, max: 5 }, with one of the tags ${Object.keys(delays).join(", ")}`,
   (value) => Object.hasOwn(delays, Reflect.get(Object(value), "_tag"))
-).pipe(Schema.compose(Schema.Union(...Object.values(delays)), { strict: false }))
+).pipe(OldSchema.compose(Schema.Union([...Object.values(delays)]), { strict: false }))
 
 const links = Struct({
   loss: optional(probability),
@@ -122,7 +128,7 @@ const schemas = {
   }),
   "setDiskFaults": Struct({
     failure: optional(Struct({ code: oneOf("ENOSPC", "EDQUOT", "EIO", "EROFS"), probability: optional(probability) })),
-    delay: optional(Struct({ min: millis, max: millis }).pipe(Schema.filter(ascending("min", "max"))))
+    delay: optional(Struct({ min: millis, max: millis }).pipe(Schema.check(Schema.makeFilter(ascending("min", "max")))))
   }),
   "lie": oneOf(...lies),
   "twin": Struct({
@@ -154,10 +160,10 @@ export const valid = <A>(
   argument: A,
   onExcessProperty: "error" | "ignore" = "error"
 ): A => {
-  const schema: Schema.Schema.AnyNoContext = schemas[call]
-  const result = ParseResult.decodeUnknownEither(schema)(argument, { onExcessProperty })
-  if (Either.isRight(result)) return argument
-  const { message, path } = ParseResult.ArrayFormatter.formatIssueSync(Sides.left(result))[0]! // each issue has a message
+  const schema: Schema.Codec<unknown, unknown> = schemas[call]
+  const result = SchemaParser.decodeUnknownResult(schema)(argument, { onExcessProperty })
+  if (Result.isSuccess(result)) return argument
+  const { message, path } = OldParseResult.ArrayFormatter.formatIssueSync(result.failure)[0]! // each issue has a message
   throw new RangeError([call, path.join("."), message].filter(Boolean).join(": "))
 }
 

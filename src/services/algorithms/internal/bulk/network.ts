@@ -13,6 +13,8 @@ import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import * as BulkFrames from "../../../../network/BulkFrames.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { CodecError, decodeSync, Writer } from "../../../../network/Codec.js"
@@ -42,7 +44,7 @@ export const make = (network: NetworkService): NetworkService => ({
     Effect.gen(function*() {
       const { channel = "main", codec, node, onDisplaced, receive } = options
       const arriving = new Map<NodeId, Array<Uint8Array>>()
-      const isOpen = yield* Effect.makeLatch(true)
+      const isOpen = yield* Effect.sync(() => new Microtask.Latch(true))
       let isPaused = false
 
       const take = (from: NodeId, bytes: Uint8Array): Effect.Effect<void> => {
@@ -51,7 +53,7 @@ export const make = (network: NetworkService): NetworkService => ({
           return Effect.void
         } catch (error) {
           if (!(error instanceof CodecError)) throw error
-          return Effect.logWarning(`${channel}: a message of ${from} is dropped: ${error.message}`)
+          return ObservedLog.warning(`${channel}: a message of ${from} is dropped: ${error.message}`)
         }
       }
       const bulk = yield* BulkFrames.join<Place>({
@@ -67,7 +69,7 @@ export const make = (network: NetworkService): NetworkService => ({
           return true
         },
         receive: (from, { isFirst, isLast }, data) =>
-          Effect.zipRight(
+          Effect.andThen(
             isOpen.await,
             Effect.suspend(() => {
               const pieces = isFirst ? [] : arriving.get(from)
@@ -104,11 +106,11 @@ export const make = (network: NetworkService): NetworkService => ({
         reachable: () => true, // it is known only when a peer is silent
         pause: () => {
           isPaused = true
-          isOpen.unsafeClose()
+          isOpen.closeUnsafe()
         },
         resume: () => {
           isPaused = false
-          isOpen.unsafeOpen()
+          isOpen.openUnsafe()
         }
       }
     })
@@ -123,7 +125,7 @@ interface Outgoing {
 const inPieces = (bulk: BulkFrames.Bulk<Place>): Effect.Effect<Outgoing, never, Scope.Scope> =>
   Effect.gen(function*() {
     // the protocol limits what waits here to one message for each peer and round
-    const sending = yield* Effect.acquireRelease(Queue.unbounded<readonly [NodeId, Uint8Array]>(), Queue.shutdown)
+    const sending = yield* Effect.acquireRelease(Microtask.queue<readonly [NodeId, Uint8Array]>(), Queue.shutdown)
     const queues = new Map<NodeId, Queue.Queue<Uint8Array>>()
     /** The number of messages to a peer that wait or are being sent in pieces. Later ones must stay behind them. */
     const waiting = new Map<NodeId, number>()
@@ -140,26 +142,26 @@ const inPieces = (bulk: BulkFrames.Bulk<Place>): Effect.Effect<Outgoing, never, 
     const queueTo = Effect.fnUntraced(function*(to: NodeId) {
       const known = queues.get(to)
       if (known !== undefined) return known
-      const queue = yield* Queue.unbounded<Uint8Array>()
+      const queue = yield* Microtask.queue<Uint8Array>()
       queues.set(to, queue)
       yield* Queue.take(queue).pipe(
         Effect.flatMap((bytes) => Effect.ignore(sendTo(to, bytes))), // a silent peer loses the message
         Effect.map(() => count(to, -1)),
-        Effect.forever,
-        Effect.forkScoped
+        Microtask.forever,
+        Microtask.forkScoped
       )
       return queue
     })
     yield* Queue.take(sending).pipe(
       Effect.flatMap(([to, bytes]) => Effect.flatMap(queueTo(to), (queue) => Queue.offer(queue, bytes))),
-      Effect.forever,
-      Effect.forkScoped
+      Microtask.forever,
+      Microtask.forkScoped
     )
     return {
       isBusy: (to) => (waiting.get(to) ?? 0) > 0,
       send: (to, bytes) => {
         count(to, 1)
-        Queue.unsafeOffer(sending, [to, bytes])
+        Queue.offerUnsafe(sending, [to, bytes])
       }
     }
   })

@@ -46,9 +46,9 @@ const columnOrNumber: Codec<Column | number> = {
 const data = convert(list(pair(string, columnOrNumber)), (pairs): Data => Object.fromEntries(pairs), Object.entries)
 
 const job: Codec<Job> = fromSchema(Schema.Struct({
-  leader: Schema.typeSchema(Schema.String.pipe(Schema.filter((id): id is NodeId => isNodeId(id)))),
-  number: Schema.NonNegativeInt,
-  task: Schema.Struct({ name: Schema.String, parameters: Schema.Record({ key: Schema.String, value: Schema.Number }) })
+  leader: Schema.toType(Schema.String.pipe(Schema.refine((id): id is NodeId => isNodeId(id)))),
+  number: Schema.Natural,
+  task: Schema.Struct({ name: Schema.String, parameters: Schema.Record(Schema.String, Schema.Number) })
 }))
 
 const message = union<Message>("message", {

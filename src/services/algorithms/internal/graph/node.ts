@@ -3,14 +3,13 @@
  *
  * @internal
  */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import * as ActorSystem from "../../../../actor/ActorSystem.js"
 import * as NodeId from "../../../../core/NodeId.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import { buildFresh } from "../../../../fibers/Instances.js"
 import { Network } from "../../../../network/Network.js"
 import { CurrentProblems, type Problems } from "../../../../node/internal/Problems.js"
 import * as ProtocolNode from "../../../../node/ProtocolNode.js"
@@ -21,6 +20,7 @@ import { protocol } from "../../../../protocols/graph/Supersteps.js"
 import { computationOf, type Parameters } from "../../../../protocols/graph/Tasks.js"
 import type { Event, Reply, Task, Words } from "../../../../protocols/graph/Words.js"
 import { Storage } from "../../../../storage/Storage.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { StartError } from "../../../consensus/ReplicatedStateMachine.js"
 import * as BulkNetwork from "../bulk/network.js"
 import { codecs } from "./codec.js"
@@ -51,12 +51,12 @@ export const make = (
 
   return Effect.gen(function*() {
     const watchers = new Map<number, (event: Event) => void>()
-    const actors = yield* Layer.build(ActorSystem.layerLocal({ node }))
+    const actors = yield* buildFresh(ActorSystem.layerLocal({ node }))
     const hosted = yield* ProtocolNode.make<Words>({
       protocol: protocol({
         compute: computing(input, (task) => computationOf(partition, task, programs), yield* CurrentProblems),
         every: checkpointEvery,
-        patience: Duration.toMillis(resendInterval),
+        patience: clampedMillis(resendInterval),
         isInPlace: true,
         packRounds: options.packRounds
       }),
@@ -72,8 +72,8 @@ export const make = (
       Effect.provide(actors)
     )
     // drawn, so that no other lifetime of this node gives the same numbers
-    let last = yield* Random.nextIntBetween(0, 2 ** 52)
-    const silence = Duration.toMillis(patience)
+    let last = yield* Random.nextIntBetween(0, 2 ** 52, { halfOpen: true })
+    const silence = clampedMillis(patience)
 
     /** Runs a job. If the node crashes, it asks again, and the rest of the job continues. */
     const job = (task: Task, { onRound }: JobOptions = {}): Effect.Effect<ReadonlyMap<string, Column>, JobError> =>
@@ -90,7 +90,7 @@ export const make = (
           return Effect.flatMap(Durations.sleep(silence), () => rounds > before ? watch : cancel)
         })
         return hosted.request({ _tag: "Run", number, task: input.stamped(task) }).pipe(
-          Effect.raceFirst(Effect.zipRight(watch, Effect.never)),
+          Effect.raceFirst(Effect.andThen(watch, Effect.never)),
           Effect.onInterrupt(() => cancel),
           Effect.ensuring(Effect.sync(() => watchers.delete(number))),
           Effect.flatMap((reply) => resultOf(reply, silence)),
@@ -152,7 +152,7 @@ const resultOf = (reply: Reply, millis: number): Effect.Effect<ReadonlyMap<strin
     case "Cancelled":
       return Effect.fail(new NodesSilent({ nodes: reply.silent, millis }))
     case "Unknown":
-      return Effect.dieMessage("a vertex program has disappeared") // `run` asks for known ones
+      return Effect.die(new Error("a vertex program has disappeared")) // `run` asks for known ones
   }
 }
 

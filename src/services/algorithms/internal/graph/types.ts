@@ -1,7 +1,7 @@
 /** The interface of distributed graphs, with its options and errors. */
 import * as Data from "effect/Data"
-import * as Duration from "effect/Duration"
-import * as Effect from "effect/Effect"
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
 import * as NodeId from "../../../../core/NodeId.js"
 import type { RequestRefused } from "../../../../node/NodeError.js"
 import type { Graph } from "../../../../protocols/graph/Graph.js"
@@ -143,9 +143,9 @@ export interface Options {
    */
   readonly checkpointEvery?: number | undefined
   /** How long a job may go without the end of a round before it fails. Defaults to 1 minute. */
-  readonly patience?: Duration.DurationInput | undefined
+  readonly patience?: Duration.Input | undefined
   /** How long a node waits before it asks for missing messages. Defaults to 1 second. */
-  readonly resendInterval?: Duration.DurationInput | undefined
+  readonly resendInterval?: Duration.Input | undefined
   /** @internal */
   readonly packRounds?: number | undefined
 }

@@ -14,11 +14,11 @@ import type { Label } from "../../../../protocols/sort/Shuffle.js"
 import type { Plain } from "../../../../protocols/sort/Splitters.js"
 import type { Words } from "../../../../protocols/sort/Words.js"
 
-const count = Schema.NonNegativeInt
-const node = Schema.typeSchema(Schema.String.pipe(Schema.filter(isNodeId)))
+const count = Schema.Natural
+const node = Schema.toType(Schema.String.pipe(Schema.refine(isNodeId)))
 /** From any lifetime of the node. */
-const job = Schema.typeSchema(count.pipe(Schema.filter((id): id is RequestId => id <= Number.MAX_SAFE_INTEGER)))
-const key = Schema.Union(Schema.Number, Schema.BigIntFromSelf, Schema.String)
+const job = Schema.toType(count.pipe(Schema.refine((id): id is RequestId => id <= Number.MAX_SAFE_INTEGER)))
+const key = Schema.Union([Schema.Number, Schema.BigInt, Schema.String])
 const cuts = Schema.Array(Schema.Struct({ key, split: count, index: count }))
 const tally = Schema.Struct({ count, sum: count })
 
@@ -26,33 +26,33 @@ const order = Schema.Struct({
   job,
   attempt: count,
   workers: Schema.Array(node),
-  algorithm: Schema.Literal("sample", "merge"),
+  algorithm: Schema.Literals(["sample", "merge"]),
   parts: count,
   details: Schema.String,
-  task: Schema.Union(
+  task: Schema.Union([
     Schema.TaggedStruct("Sample", {}),
     Schema.TaggedStruct("Shuffle", { cuts }),
     Schema.TaggedStruct("Write", { counts: Schema.Array(count) })
-  )
+  ])
 })
 
-const result = Schema.Union(
+const result = Schema.Union([
   Schema.TaggedStruct("Sampled", { sample: cuts }),
-  Schema.TaggedStruct("Sorted", { read: tally, sorted: tally, ends: Schema.UndefinedOr(Schema.Tuple(key, key)) }),
+  Schema.TaggedStruct("Sorted", { read: tally, sorted: tally, ends: Schema.UndefinedOr(Schema.Tuple([key, key])) }),
   Schema.TaggedStruct("Written", {}),
   Schema.TaggedStruct("Failed", { reason: Schema.String }),
   Schema.TaggedStruct("Forgotten", {})
-)
+])
 
-const step = Schema.Struct({ job, attempt: count, task: Schema.Literal("Sample", "Shuffle", "Write") })
+const step = Schema.Struct({ job, attempt: count, task: Schema.Literals(["Sample", "Shuffle", "Write"]) })
 
 /** For `protocols/sort`, which writes nothing to disk. */
 export const codecs: NodeOptions<Words<Plain>>["codecs"] = {
-  message: fromSchema(Schema.Union(
+  message: fromSchema(Schema.Union([
     Schema.TaggedStruct("Order", { order }),
     Schema.TaggedStruct("Report", { step, result: Schema.UndefinedOr(result) }),
     Schema.TaggedStruct("Over", { job })
-  )),
+  ])),
   record: fromSchema(Schema.Never),
   durable: fromSchema(Schema.Undefined)
 }
@@ -75,9 +75,9 @@ export const header = fromSchema<Header, Header>(Schema.Struct({
  * The details of a job: the names of the datasets, the kind and number of the elements, and whether partitions are kept
  * in files.
  */
-export const Details = Schema.parseJson(Schema.Struct({
+export const Details = Schema.fromJsonString(Schema.Struct({
   isExternal: Schema.Boolean,
-  kind: Schema.String.pipe(Schema.filter((name): name is KindName | RecordName => find(name) !== undefined)),
+  kind: Schema.String.pipe(Schema.refine((name): name is KindName | RecordName => find(name) !== undefined)),
   input: Schema.String,
   output: Schema.String,
   length: count

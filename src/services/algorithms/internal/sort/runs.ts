@@ -8,6 +8,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Kind } from "../../../../protocols/sort/Kinds.js"
 import type { Plain } from "../../../../protocols/sort/Splitters.js"
 import { ascending } from "../../../../protocols/sort/Splitters.js"
@@ -108,7 +109,7 @@ export const merge = (
       const length = pieces.reduce((sum, piece) => sum + piece.length, 0)
       if (length === 0) return
       yield* take(kind.sort(pieces, sorted.subarray(0, length)).bytes)
-      yield* Effect.yieldNow() // lets other fibers run
+      yield* Microtask.yieldNow // lets other fibers run
     }
   })
 

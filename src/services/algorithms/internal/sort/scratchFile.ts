@@ -20,9 +20,9 @@ export interface Scratch {
 }
 
 /** What opens the files. A simulation replaces it. */
-export class ScratchFiles extends Context.Reference<ScratchFiles>()("synod/internal/ScratchFiles", {
+export const ScratchFiles = Context.Reference("synod/internal/ScratchFiles", {
   defaultValue: () => ({ open: openFile })
-}) {}
+})
 
 const open = (name: string) => Effect.flatMap(ScratchFiles, (files) => files.open(name))
 

@@ -10,7 +10,7 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as path from "node:path"
 import type { NodeId } from "../../../../core/NodeId.js"
-import { makeMutex } from "../../../../edition/Waits.js"
+import { makeMutex } from "../../../../fibers/Waits.js"
 import * as BulkFrames from "../../../../network/BulkFrames.js"
 import type { Network, NetworkJoinError } from "../../../../network/Network.js"
 import * as Kinds from "../../../../protocols/sort/Kinds.js"
@@ -102,7 +102,7 @@ class Tasks {
     const work = this.works.get(about.coordinator)
     if (work?.order.job !== about.job || work.order.attempt !== about.attempt) return Effect.void
     if (!(data instanceof Uint8Array)) return Effect.void
-    return Effect.catchAll(
+    return Effect.catch(
       Worker.take(place, work, about, data),
       (error) => this.report(work.coordinator, work.order, failed(error))
     )
@@ -120,7 +120,7 @@ class Tasks {
     return this.alone(
       Effect.suspend((): Effect.Effect<A | undefined, E> =>
         this.latest.get(coordinator) === event
-          ? Effect.zipRight(this.close(coordinator), next)
+          ? Effect.andThen(this.close(coordinator), next)
           : Effect.succeed(undefined)
       )
     )
@@ -166,9 +166,9 @@ class Tasks {
       ),
       // the coordinator may still hear that peer
       Effect.catchTag("PeerSilent", () => report({ _tag: "Forgotten" })),
-      Effect.catchAll((error) => report(failed(error))),
+      Effect.catch((error) => report(failed(error))),
       // custom datasets may throw, and without a report the coordinator would wait forever
-      Effect.catchAllDefect((defect) => report({ _tag: "Failed", reason: String(defect) }))
+      Effect.catchDefect((defect) => report({ _tag: "Failed", reason: String(defect) }))
     )
   }
 

@@ -9,13 +9,14 @@
  */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Bulk, PeerSilent } from "../../../../network/BulkFrames.js"
 import type { Kind } from "../../../../protocols/sort/Kinds.js"
 import * as Kinds from "../../../../protocols/sort/Kinds.js"
 import * as Shuffle from "../../../../protocols/sort/Shuffle.js"
 import type { Cut, Plain } from "../../../../protocols/sort/Splitters.js"
 import type { Order, Result, Tally } from "../../../../protocols/sort/Words.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { DatasetError, Datasets } from "../../Datasets.js"
 import type { BufferPool } from "../bulk/bufferPool.js"
 import type { Header } from "./codec.js"
@@ -128,7 +129,7 @@ export const shuffle = (
         if (to !== node && place.bulk.offer(to, next(owner, false), new Uint8Array(0))) sequences[owner]!++
       }
     })
-    yield* Effect.fork(Effect.forever(Effect.zipRight(Durations.sleep(place.patience / 4), beat)))
+    yield* Microtask.forkChild(Microtask.forever(Effect.andThen(Durations.sleep(place.patience / 4), beat)))
     const send = (owner: number, bytes: Uint8Array, last: boolean) => {
       const header = next(owner, last)
       sequences[owner]!++
@@ -178,7 +179,7 @@ export const take = (
 
 /** Waits for all frames. Returns false if they stop: a sender has crashed or given up, or this node has lost some. */
 const arrived = (work: Work, patience: number): Effect.Effect<boolean> => {
-  const complete = Effect.async<boolean>((resume) => {
+  const complete = Microtask.callback<boolean>((resume) => {
     work.wake = () => {
       if (Shuffle.isComplete(work.got, work.order.workers.length)) resume(Effect.succeed(true))
     }
@@ -242,7 +243,7 @@ const sortRuns = (
         const write = sorted.write(at, own.bytes)
         at += filled
         filled = 0
-        return Effect.zipRight(write, Effect.yieldNow()) // lets other fibers run
+        return Effect.andThen(write, Microtask.yieldNow) // lets other fibers run
       })
       for (const piece of piecesOf(work)) {
         for (let done = 0; done < piece.length;) {

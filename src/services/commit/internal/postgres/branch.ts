@@ -3,20 +3,21 @@
  *
  * @internal
  */
-import type { Connection } from "@effect/sql/SqlConnection"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import { execute, executeAll } from "../../../../edition/Postgres.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { cancellable } from "../../../../edition/Transactions.js"
+import type { Connection } from "effect/sql/SqlConnection"
+import type { SqlError } from "effect/sql/SqlError"
+import * as OldEffect from "../../../../old/Effect.js"
+import { execute, executeAll } from "../../../../postgres/client.js"
 import { boolean, onlyRow, orNull, reading, type Row, type Rows, text } from "../../../../postgres/columns.js"
 import { terminateSelf } from "../../../../postgres/sessions.js"
 import { codeOf, identifier, quoted, readOnly, reasonOf, standby, waitsForStandby } from "../../../../postgres/sql.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../AtomicCommit.js"
 import { VoteNo } from "../../AtomicCommit.js"
 import type { Access } from "./connections.js"
+import { cancellable } from "./transactions.js"
 import { database, instant, Work, written } from "./work.js"
 
 /** SQLSTATEs that matter here. @internal */
@@ -97,7 +98,7 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
       (connection) =>
         Effect.flatMap(runWork(access, branch, connection, restore), (backend) => end(branch, connection, backend))
     )
-  ).pipe(Effect.scoped, Effect.catchAllCause((cause) => Effect.fail(refused(Cause.squash(cause)))))
+  ).pipe(Effect.scoped, Effect.catchCause((cause) => Effect.fail(refused(Cause.squash(cause)))))
 
 /**
  * Begins a transaction, and runs the work in it. Returns its backend, or undefined if there is nothing to prepare. After
@@ -132,7 +133,7 @@ const runWork = (
     const rollback = Effect.ignore(Effect.retry(execute(connection, "ROLLBACK"), { times: 2 }))
     // the address may lead to the primary by now
     return isStandby || codeOf(Cause.squash(cause)) === readOnly
-      ? Effect.zipRight(rollback, terminateSelf(connection))
+      ? Effect.andThen(rollback, terminateSelf(connection))
       : rollback
   })
 }
@@ -231,7 +232,7 @@ const cancelling = (access: Access, backend: string): Effect.Effect<void> => {
     `SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE ${backendOf("pid", "xact_start")} = $1`,
     backend
   )
-  return Effect.repeatN(Effect.zipRight(Effect.ignore(cancel), Durations.sleep(100)), 50)
+  return OldEffect.repeatN(Effect.andThen(Effect.ignore(cancel), Durations.sleep(100)), 50)
 }
 
 const rolledBack = "PostgreSQL rolled the transaction back, because one of its statements had failed. " +

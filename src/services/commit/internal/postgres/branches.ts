@@ -6,12 +6,14 @@
  *
  * @internal
  */
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
-import * as Durations from "../../../../edition/time/Durations.js"
+import type { SqlError } from "effect/sql/SqlError"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { boolean, onlyRow, optionalRow, reading, text } from "../../../../postgres/columns.js"
 import { codeOf, quoted, reasonOf, unquoted } from "../../../../postgres/sql.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../AtomicCommit.js"
 import { Transient, VoteNo } from "../../AtomicCommit.js"
 import { setProblem } from "../conditions.js"
@@ -86,7 +88,7 @@ export class Branches {
   abort(tx: TxId): Effect.Effect<void, Transient> {
     return Effect.suspend(() => {
       const backend = this.unsure.get(tx)
-      return Effect.zipRight(
+      return Effect.andThen(
         backend === undefined ? Effect.void : terminate(this.access, backend),
         this.end("ROLLBACK", tx)
       )
@@ -104,7 +106,7 @@ export class Branches {
    */
   recover(): Effect.Effect<ReadonlyArray<TxId>, Transient> {
     const { access, names } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* access.examine
       const running = [...yield* this.running()].filter(([tx]) => !this.undecided.has(tx) || this.unsure.has(tx))
       const all = this.own(yield* access.durable)
@@ -135,21 +137,20 @@ export class Branches {
       if (command !== undefined) {
         return Effect.flatMap(
           this.send(command, tx),
-          (isThere) => isThere ? Effect.logWarning(reappeared(name, command)) : Effect.void
+          (isThere) => isThere ? ObservedLog.warning(reappeared(name, command)) : Effect.void
         )
       }
       if (reported.has(tx)) return Effect.void
       reported.add(tx)
-      return Effect.logError(forgotten(name))
+      return ObservedLog.error(forgotten(name))
     }
-    const attempt = (tx: TxId) =>
-      Effect.catchAll(settle(tx), (error) => this.report(this.names.of(tx), transient(error)))
+    const attempt = (tx: TxId) => Effect.catch(settle(tx), (error) => this.report(this.names.of(tx), transient(error)))
     const search = Effect.flatMap(
       this.access.prepared,
       (all) => Effect.forEach(this.own(all), attempt, { discard: true })
     )
-    return Effect.forever(
-      Effect.zipRight(
+    return Microtask.forever(
+      Effect.andThen(
         Durations.sleep(watchMillis),
         Effect.ignore(Effect.suspend(() => this.isRecovered ? search : Effect.void))
       )
@@ -201,8 +202,8 @@ export class Branches {
         this.ended(tx, command === "COMMIT" && !isUndone)
         if (!this.prepared.delete(tx) || !isMissed) return Effect.void
         return isUndone
-          ? Effect.zipRight(setProblem(name, undone(name)), Effect.logError(undone(name)))
-          : Effect.logWarning(vanished(name))
+          ? Effect.andThen(setProblem(name, undone(name)), ObservedLog.error(undone(name)))
+          : ObservedLog.warning(vanished(name))
       }
       if (!isMissed && !this.access.isReplicated) return finish()
       return Effect.flatMap(
@@ -213,9 +214,9 @@ export class Branches {
         }
       )
     })
-    return Effect.catchAll(confirmed, (cause) => {
+    return Effect.catch(confirmed, (cause) => {
       const error = cause instanceof Transient ? cause : transient(cause)
-      return Effect.zipRight(this.report(name, error), Effect.fail(error))
+      return Effect.andThen(this.report(name, error), Effect.fail(error))
     })
   }
 
@@ -227,7 +228,7 @@ export class Branches {
     const xid = this.xids.get(tx)
     if (xid === undefined) return Effect.succeed(false)
     const status = this.access.run("SELECT (txid_status($1::bigint) = 'aborted') IS TRUE AS undone", xid)
-    return Effect.catchAll(
+    return Effect.catch(
       reading(status, (rows) => boolean(onlyRow(rows), "undone")),
       (error) => Effect.succeed(codeOf(error) === code.invalidParameter)
     )
@@ -250,7 +251,7 @@ export class Branches {
   private report(name: string, { reason }: Transient): Effect.Effect<void> {
     if (reason === this.problem) return Effect.void
     this.problem = reason
-    return Effect.logWarning(`PostgreSQL cannot end the prepared transaction ${name} yet: ${reason}`)
+    return ObservedLog.warning(`PostgreSQL cannot end the prepared transaction ${name} yet: ${reason}`)
   }
 }
 
@@ -268,7 +269,7 @@ export const endPrepared = (access: Access, command: string, name: string): Effe
 }
 
 /** The delay between attempts to roll back a branch: 50 ms, doubling up to 1 second. */
-const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(1_000))
+const patience = Schedule.min([Schedule.exponential(50), Schedule.spaced(1_000)])
 
 /** Terminates a backend, and returns when it has ended. */
 const terminate = (access: Access, backend: string): Effect.Effect<void, Transient> =>

@@ -51,7 +51,7 @@ export class ClusterBranches implements ClusterWide {
     })
 
   readonly branches: ClusterWide["branches"] = (level) =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const names = yield* Effect.mapError(level === "stale" ? this.access.prepared : this.access.durable, transient)
       const all = names.flatMap((name) => this.parse(name) ?? [])
       const before = this.found
@@ -68,7 +68,7 @@ export class ClusterBranches implements ClusterWide {
     Effect.forEach(
       [...this.found.values()].filter((one) => one.isOurs && one.tx === tx),
       ({ age, name }) =>
-        Effect.catchAll(
+        Effect.catch(
           endPrepared(this.access, decision === "commit" ? "COMMIT" : "ROLLBACK", name),
           // at first it may fail because another node is ending it
           (error) =>

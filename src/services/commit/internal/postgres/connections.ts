@@ -8,18 +8,19 @@
  *
  * @internal
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { Connection } from "@effect/sql/SqlConnection"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import type * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { Connection } from "effect/sql/SqlConnection"
+import type { SqlError } from "effect/sql/SqlError"
 import { randomInt } from "node:crypto"
-import { sqlError } from "../../../../edition/Postgres.js"
-import * as Sides from "../../../../edition/Sides.js"
-import { makeMutex } from "../../../../edition/Waits.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
+import { makeMutex } from "../../../../fibers/Waits.js"
+import { sqlError } from "../../../../postgres/client.js"
 import { boolean, onlyRow, orNull, reading, type Rows, text } from "../../../../postgres/columns.js"
 import { driverOf, sharing } from "../../../../postgres/driver.js"
 import { Runner } from "../../../../postgres/runner.js"
@@ -119,26 +120,26 @@ export class Access {
     const inRole = ({ drop, query }: Session): Session => ({
       query: (next, values, done) =>
         query(setRole, [], (set) =>
-          Either.isLeft(set)
+          Result.isFailure(set)
             ? done(set)
             : query(next, values, (result) => query({ text: "RESET ROLE" }, [], () => done(result)))),
       release: drop,
       drop
     })
     const sessions: Sessions = (onTaken, ...rest) =>
-      this.sessions((taken) => onTaken(Either.map(taken, inRole)), ...rest)
+      this.sessions((taken) => onTaken(Result.map(taken, inRole)), ...rest)
     return new Runner(sessions, timeoutMillis).run(statement)
   }
 
   /** Chooses the connections, once. */
   readonly examine: Effect.Effect<void, SqlError> = Effect.suspend(() =>
-    this.isExamined ? Effect.void : this.examination(Effect.gen(this, function*() {
+    this.isExamined ? Effect.void : this.examination(Effect.gen({ self: this }, function*() {
       if (this.isExamined) return
       const driver = yield* driverOf(this.sql)
       this.isExamined = true
-      if (Either.isLeft(driver)) return yield* Effect.logWarning(`participant: ${sharing(Sides.left(driver))}`)
-      this.source = pooled(Sides.right(driver), this.source, { ...limits, max: 1 }).sessions
-      this.further = pooled(Sides.right(driver), this.spare.sessions, { ...limits, max: 3 }).sessions
+      if (Result.isFailure(driver)) return yield* ObservedLog.warning(`participant: ${sharing(driver.failure)}`)
+      this.source = pooled(driver.success, this.source, { ...limits, max: 1 }).sessions
+      this.further = pooled(driver.success, this.spare.sessions, { ...limits, max: 3 }).sessions
     }))
   )
 
@@ -159,7 +160,7 @@ export class Access {
     const again = () => Effect.retry(reserve(this.sql), { while: isCrowded, schedule: Schedule.spaced(20), times: 249 })
     // a schedule is started only when needed, because this costs more than taking a connection
     const connection = Effect.catchIf(reserve(this.sql), isCrowded, () => Effect.delay(again(), 20))
-    return this.inTurn(this.examine.pipe(Effect.zipRight(ready), Effect.zipRight(connection)))
+    return this.inTurn(this.examine.pipe(Effect.andThen(ready), Effect.andThen(connection)))
   }
 
   /** Notes a branch that an earlier process has prepared. */
@@ -173,9 +174,9 @@ export class Access {
   }
 
   /** Opens a connection for `run` before work can take the last one that the server or the pool allows. */
-  private readonly open = Effect.async<void, SqlError>((resume, signal) =>
+  private readonly open = Microtask.callback<void, SqlError>((resume, signal) =>
     this.spare.sessions(
-      (taken) => resume(Sides.toEffect(Either.map(taken, ({ release }) => release()))),
+      (taken) => resume(Effect.fromResult(Result.map(taken, ({ release }) => release()))),
       () => !signal.aborted
     )
   )
@@ -222,13 +223,13 @@ class Spare {
       return
     }
     this.isBusy = true
-    if (this.held !== undefined) return next.onTaken(Either.right(this.turn(this.held)))
+    if (this.held !== undefined) return next.onTaken(Result.succeed(this.turn(this.held)))
     this.pool(
       (taken) => {
         this.refusal = undefined
-        this.held = Either.getOrUndefined(taken)
-        this.isBusy = Either.isRight(taken)
-        next.onTaken(Either.map(taken, (session) => this.turn(session)))
+        this.held = Result.getOrUndefined(taken)
+        this.isBusy = Result.isSuccess(taken)
+        next.onTaken(Result.map(taken, (session) => this.turn(session)))
         this.settle()
       },
       () => true,
@@ -256,7 +257,7 @@ class Spare {
     return {
       query: (query, values, done) =>
         session.query(query, values, (result) => {
-          isBroken = Either.isLeft(result) && !isSqlState(codeOf(Sides.left(result)))
+          isBroken = Result.isFailure(result) && !isSqlState(codeOf(result.failure))
           done(result)
         }),
       release: () => end(isBroken ? "release" : undefined),

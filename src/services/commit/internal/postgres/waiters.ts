@@ -7,14 +7,15 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { shielded } from "../../../../edition/Waits.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
+import { shielded } from "../../../../fibers/Waits.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../AtomicCommit.js"
 
 const drainMillis = 5_000
 
-type Waiter = Parameters<typeof Fibers.exitOf<unknown, unknown>>[0]
+type Waiter = Parameters<typeof Microtask.awaitFiber<unknown, unknown>>[0]
 
 export class Waiters {
   private readonly open = new Map<TxId, (isCommitted: boolean) => void>()
@@ -29,7 +30,7 @@ export class Waiters {
         resolve(isCommitted)
       })
     )
-    return Effect.withFiberRuntime<boolean>((fiber) => {
+    return Effect.withFiber<boolean>((fiber) => {
       waiter = fiber
       fiber.addObserver(() => this.running.delete(fiber))
       return Effect.promise(() => ended)
@@ -44,12 +45,12 @@ export class Waiters {
   /** Waits for the fibers of the branches that have ended. */
   readonly drain: Effect.Effect<void> = Effect.suspend(() => {
     if (this.running.size === 0) return Effect.void
-    const done = Effect.repeat(Effect.suspend(() => Effect.forEach([...this.running], Fibers.exitOf)), {
+    const done = Effect.repeat(Effect.suspend(() => Effect.forEach([...this.running], Microtask.awaitFiber)), {
       until: () => this.running.size === 0
     })
-    const late = Effect.zipRight(
+    const late = Effect.andThen(
       Durations.sleep(drainMillis),
-      Effect.logWarning("The node stops while a callback of sql.afterCommit still runs. Its statements may fail.")
+      ObservedLog.warning("The node stops while a callback of sql.afterCommit still runs. Its statements may fail.")
     )
     return Effect.asVoid(shielded(Effect.raceFirst(done, late)))
   })

@@ -7,21 +7,21 @@
  *
  * @internal
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { Connection } from "@effect/sql/SqlConnection"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { execute, sqlError } from "../../../../edition/Postgres.js"
-import * as Requests from "../../../../edition/Requests.js"
-import { Savepoints } from "../../../../edition/Savepoints.js"
-import { type Guard, within, wrap } from "../../../../edition/Transactions.js"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { Connection } from "effect/sql/SqlConnection"
+import type { SqlError } from "effect/sql/SqlError"
+import * as Requests from "../../../../fibers/Requests.js"
+import { execute, sqlError } from "../../../../postgres/client.js"
 import { boolean, onlyRow, reading } from "../../../../postgres/columns.js"
 import { reasonOf } from "../../../../postgres/sql.js"
 import { VoteNo } from "../../AtomicCommit.js"
 import type { Command } from "./commands.js"
 import { commandsOf } from "./commands.js"
+import { Savepoints } from "./Savepoints.js"
+import { type Guard, within, wrap } from "./transactions.js"
 
 /**
  * SQL for a time as a text that no setting changes. The server plans the queries of each branch anew, and takes longer
@@ -53,10 +53,9 @@ const resets = /^RESET (?!ROLE |SESSION AUTHORIZATION )/
 const configures = /\bset_config\s*\((?!'role'|[^()]*,\s*true\s*\))/i
 
 /** The work to which a fiber belongs. */
-class Current extends Context.Tag("synod/PostgresParticipant/Work")<
-  Current,
-  { readonly client: SqlClient; readonly connection: Connection }
->() {}
+class Current extends Context.Service<Current, { readonly client: SqlClient; readonly connection: Connection }>()(
+  "synod/PostgresParticipant/Work"
+) {}
 Requests.addService(Current)
 
 /**
@@ -131,8 +130,8 @@ export class Work {
       if (ending !== undefined) this.refusal ??= endsItself(ending)
       if (this.refusal !== undefined) return Effect.fail(sqlError(this.refusal))
       this.hasChangedSession ||= configures.test(text) || commands.some(({ words }) => resets.test(words))
-      const checks = Effect.zipRight(this.checkWrites(), this.checkSavepoints(commands[0]))
-      return Effect.map(Effect.zipRight(checks, send(local(text, commands))), (result) => {
+      const checks = Effect.andThen(this.checkWrites(), this.checkSavepoints(commands[0]))
+      return Effect.map(Effect.andThen(checks, send(local(text, commands))), (result) => {
         this.hasWritten ||= commands.some(({ words }) => writes.test(words))
         this.isUnchecked ||= commands.some(({ words }) => !controls.test(words))
         return result

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type * as Scope from "effect/Scope"
-import * as Fibers from "../../../../edition/Fibers.js"
+import { interrupt } from "../../../../fibers/resumption.js"
 
 export type Fork = (effect: Effect.Effect<void>) => () => void
 
@@ -11,6 +11,6 @@ export const makeFork: Effect.Effect<Fork, never, Scope.Scope> = Effect.map(
   FiberSet.makeRuntime<never, void, never>(),
   (run) => (effect) => {
     const fiber = run(Effect.interruptible(effect))
-    return () => Fibers.interrupt(fiber)
+    return () => interrupt(fiber)
   }
 )

@@ -4,8 +4,8 @@
  * @internal
  */
 import { PageLost } from "../../../../core/Pages.js"
-import { isValidationError } from "../../../../edition/Schemas.js"
 import { type Codec, combine, Reader, type Writer } from "../../../../network/Codec.js"
+import { isValidationError } from "../../../../network/codec/tree/Schemas.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Kept, Session, Sessions } from "../../../../protocols/replication/Sessions.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"

@@ -5,9 +5,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type { Log } from "../../../../core/Log.js"
-import * as Sides from "../../../../edition/Sides.js"
 import { type Codec, Writer } from "../../../../network/Codec.js"
 import type { Entry } from "../../../../protocols/replication/Applying.js"
 import { Execution } from "../../../../protocols/replication/Execution.js"
@@ -54,7 +53,7 @@ export const capturing =
       const read = <A>(f: (stored: Versioned<S>) => A, options: BriefOptions) =>
         replica.read(() => f(client.reads.shown()!.machine), options).pipe(
           Effect.mapError(({ message }) => failed(message + advice)),
-          Effect.catchAllDefect((defect) => failed(defect instanceof Error ? defect.message : String(defect)))
+          Effect.catchDefect((defect) => failed(defect instanceof Error ? defect.message : String(defect)))
         )
       let copy: ReturnType<NonNullable<typeof disk>["copy"]>
       let isClosed = false
@@ -112,7 +111,7 @@ const afterTail = <S, C, R, P extends Replicating<S, C, R>>(
   const state = host.state()! // a read runs only while there is a state
   if (algorithm.logOf === undefined) return keep(state.machine)
   const found = tail()
-  if (Either.isLeft(found)) throw new Error(Sides.left(found))
+  if (Result.isFailure(found)) throw new Error(found.failure)
   const { config } = algorithm as OpenAlgorithm<S, C, R, P> // only these have `logOf`
   const written = algorithm.layout as SchemaReader<S, C, R> // the layout of this machine
   const log = algorithm.logOf(state) as Log<Entry<Batch<C>>>
@@ -122,7 +121,7 @@ const afterTail = <S, C, R, P extends Replicating<S, C, R>>(
   entries.forEach((entry, i) => note(entry._tag === "Command" ? entry.command : undefined, state.applied + 1 + i))
   const machine = executorOf(written, { apart })
   const execution = new Execution({ ...config, machine }, state.machine, state.sessions, { emit: () => {} })
-  Sides.right(found).rehearse(() => {
+  found.success.rehearse(() => {
     entries.forEach((entry, i) => {
       if (entry._tag === "Command" || entry._tag === "OpenSession") execution.run(state.applied + 1 + i, entry)
     })

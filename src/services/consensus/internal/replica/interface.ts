@@ -3,18 +3,20 @@
  *
  * @internal
  */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Random from "effect/Random"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Callers from "../../../../edition/Callers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
-import { eagerly } from "../../../../edition/Waits.js"
+import { clampedMillis } from "../../../../fibers/clamping.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import { eagerly } from "../../../../fibers/Waits.js"
 import type { ProtocolNode } from "../../../../node/ProtocolNode.js"
+import * as OldEffect from "../../../../old/Effect.js"
 import type { Remembering } from "../../../../protocols/replication/Origin.js"
 import type { Administration, Answered } from "../../../../protocols/replication/Types.js"
+import * as Durations from "../../../../time/Durations.js"
 import { heldBy } from "../../../internal/heldLocks.js"
 import {
   AdministrationRefused,
@@ -59,11 +61,11 @@ const administer = (
   let isInFlight = false
   // a leader that answers `NotReady` may have made the new voters learners first
   const mayInvite = request._tag === "ChangeMembership" && request.changes.some(({ _tag }) => _tag === "AddVoter")
-  const once = Callers.callback<Answer>((resume) => {
+  const once = Microtask.callback<Answer>((resume) => {
     isInFlight = true
     const verdict = ask(request, (reply) => resume(Effect.succeed(reply)))
     if (verdict !== "accepted") resume(Effect.succeed(verdict))
-  }).pipe(Effect.timeoutTo({ duration: attemptMillis, onSuccess: (answer) => answer, onTimeout: () => undefined }))
+  }).pipe(OldEffect.timeoutTo({ duration: attemptMillis, onSuccess: (answer) => answer, onTimeout: () => undefined }))
   const attempt = (number: number): Effect.Effect<void, AdministrationRefused | OutcomeUnknown | Unavailable> =>
     Effect.flatMap(once, (answer) => {
       isInFlight = false
@@ -88,13 +90,17 @@ const administer = (
             isOpen = true
         }
       }
-      return Effect.zipRight(Effect.sleep(backoff(number)), Effect.suspend(() => attempt(number + 1)))
+      return Effect.andThen(Effect.sleep(backoff(number)), Effect.suspend(() => attempt(number + 1)))
     })
-  return Durations.patiently(Effect.timeoutFail(Effect.suspend(() => attempt(1)), {
-    duration: timeoutMillis,
-    onTimeout: () =>
-      isOpen || isInFlight ? new OutcomeUnknown({ reason: "Deadline" }) : new Unavailable({ reason: "NoLeader" })
-  }))
+  return Durations.patiently(
+    Effect.timeoutOrElse(Effect.suspend(() => attempt(1)), {
+      duration: timeoutMillis,
+      orElse: () =>
+        Effect.fail(
+          isOpen || isInFlight ? new OutcomeUnknown({ reason: "Deadline" }) : new Unavailable({ reason: "NoLeader" })
+        )
+    })
+  )
 }
 
 const unknown = (reason: OutcomeUnknown["reason"]) => Effect.fail(new OutcomeUnknown({ reason }))
@@ -116,8 +122,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly stored: ReadStored<S, C>
 }
 
-const millisOf = (timeout: Duration.DurationInput | undefined) =>
-  timeout === undefined ? undefined : Duration.toMillis(timeout)
+const millisOf = (timeout: Duration.Input | undefined) => timeout === undefined ? undefined : clampedMillis(timeout)
 
 export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   { attemptMillis, timeout: patience }: Pick<Settings, "attemptMillis" | "timeout">,
@@ -127,7 +132,7 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   const { changes, client, feed, liveMajority, node, rest, separation, status, stored, tail, underLocks } = parts
   termsByReplica.set(changes.stream, new Terms(parts.name, client))
   const shown = () => client.reads.shown()?.machine.revision ?? 0
-  const operate = (request: Administration, timeout: Duration.DurationInput | undefined) =>
+  const operate = (request: Administration, timeout: Duration.Input | undefined) =>
     isAdministrable
       ? administer(node.unsafeRequest, request, { attemptMillis, timeoutMillis: millisOf(timeout) ?? patience })
       : Effect.fail(new AdministrationRefused({ reason: "Unsupported" }))
@@ -137,11 +142,11 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
         const locks = underLocks === undefined ? [] : heldBy(fiber, underLocks.node)
         const timeout = millisOf(options?.timeout) ?? patience
         return underLocks === undefined || locks.length === 0
-          ? Callers.callback((resume) => client.propose(command, resume, timeout))
+          ? Microtask.callback((resume) => client.propose(command, resume, timeout))
           : underLocks.propose(locks, command, timeout)
       }),
     read: <A>(f: (state: S, revision: number) => A, options?: BriefOptions) => {
-      const waitFor: typeof eagerly = options?.isEager === true ? eagerly : Callers.callback
+      const waitFor: typeof eagerly = options?.isEager === true ? eagerly : Microtask.callback
       const timeout = millisOf(options?.timeout) ?? patience
       const within = (millis: number) =>
         waitFor<A, Unavailable>((resume) => client.reads.read(f, resume, options?.level, millis, options?.isBrief))

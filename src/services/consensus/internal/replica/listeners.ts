@@ -4,7 +4,7 @@
  * @internal
  */
 import type * as Stream from "effect/Stream"
-import * as Streams from "../../../../edition/Streams.js"
+import * as Streams from "../../../../fibers/Streams.js"
 
 interface Listener<A> {
   readonly onEvent: (event: A) => void

@@ -105,7 +105,7 @@ export class LiveMajority {
       const answers: Answers = new Map()
       this.checks.set(id, answers)
       const invited = new Set<NodeId>()
-      const waiting = Effect.gen(this, function*() {
+      const waiting = Effect.gen({ self: this }, function*() {
         /** Since when the leader has answered and too few of the others have. */
         let since: number | undefined
         for (let count = 0;; count++) {

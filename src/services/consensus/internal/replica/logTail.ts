@@ -5,7 +5,7 @@
  * @internal
  */
 import type * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import type { Log } from "../../../../core/Log.js"
 import type { Entry } from "../../../../protocols/replication/Applying.js"
@@ -31,7 +31,7 @@ export interface LogTail<C> {
 }
 
 /** Returns the tail, or why the node cannot tell its data. Call it within a read, so that it continues that state. */
-export type ReadTail<C> = () => Either.Either<LogTail<C>, string>
+export type ReadTail<C> = () => Result.Result<LogTail<C>, string>
 
 /** The property of a replica that reads its tail. It is no part of the public interface. */
 export const readTail: unique symbol = Symbol("synod/readTail")
@@ -64,19 +64,19 @@ export const tailReader = <S, C, R, P extends Replicating<S, C, R>>(
   const { hasExecutedAll, logOf } = algorithm
   return () => {
     const state = stateOf()
-    if (state === undefined) return Either.left("this member is restarting")
+    if (state === undefined) return Result.fail("this member is restarting")
     if (logOf === undefined) {
       const { term } = algorithm.leadership(state)
       const { applied: index, machine: { revision, state: data } } = state
       return hasExecutedAll?.(state) === true
-        ? Either.right({ term, index, batches: [], revision, unconfirmed: 0, rehearse: rehearsalOf(machine, data) })
-        : Either.left("this member holds commands that it can execute only with a quorum; ask another member")
+        ? Result.succeed({ term, index, batches: [], revision, unconfirmed: 0, rehearse: rehearsalOf(machine, data) })
+        : Result.fail("this member holds commands that it can execute only with a quorum; ask another member")
     }
     const { config } = algorithm as OpenAlgorithm<S, C, R, P> // only these have `logOf`
     const log = logOf(state) as Log<Entry<Batch<C>>> // the log of this machine
-    if (log.floor > state.applied) return Either.left("this member is still loading its snapshot")
-    if (log.last === 0) return Either.left("this member has no data")
-    return Either.right(tailOf(machine, config, log, state, algorithm.progress(state).commitIndex))
+    if (log.floor > state.applied) return Result.fail("this member is still loading its snapshot")
+    if (log.last === 0) return Result.fail("this member has no data")
+    return Result.succeed(tailOf(machine, config, log, state, algorithm.progress(state).commitIndex))
   }
 }
 

@@ -1,6 +1,6 @@
 /** A machine as replicas run it. */
-import * as Effect from "effect/Effect"
-import * as Scope from "effect/Scope"
+import type * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Codec } from "../../../../network/Codec.js"
 import type { Journal } from "../../../../storage/Storage.js"

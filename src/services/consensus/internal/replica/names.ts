@@ -29,7 +29,7 @@ export const withUniqueNames = (node: NodeId, consensus: ConsensusService): Cons
             isOwn = false
           })
           names.add(name)
-          return Effect.zipRight(
+          return Effect.andThen(
             Effect.addFinalizer(() => free),
             Effect.onError(restore(consensus.replicate(machine)), () => free)
           )

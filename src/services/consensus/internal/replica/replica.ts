@@ -24,12 +24,14 @@ import type * as Scope from "effect/Scope"
 import type { ActorSystem } from "../../../../actor/ActorSystem.js"
 import type { Reason } from "../../../../actor/DeathWatch.js"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { Network } from "../../../../network/Network.js"
 import { joinSetting } from "../../../../node/internal/identity/policy.js"
 import { RecoveryFailed } from "../../../../node/NodeError.js"
 import * as Node from "../../../../node/ProtocolNode.js"
 import { Storage } from "../../../../storage/Storage.js"
+import * as Durations from "../../../../time/Durations.js"
 import { captureState } from "../../../internal/backup.js"
 import type { Machine, Replica, StartError, Status } from "../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
@@ -106,7 +108,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       (waiting) => founding?.waiting(waiting) ?? waiting
     )
     const status = (): Status => withRivalry(explained(statusSource.status(), host, separation), rivalry)
-    const [runtime, named] = [yield* Effect.runtime<never>(), { node: settings.node, machine: machine.name }]
+    const [runtime, named] = [yield* Effect.context<never>(), { node: settings.node, machine: machine.name }]
     const statusLog: StatusLog = new StatusLog(runtime, named, status, now, settings.attemptMillis, yield* StopNotice)
     const separation: Separation<P> | undefined = yield* separate(settings, machine, algorithm, host, statusLog)
     const port = { node: settings.node, disk: machine.disk, limits: capacity.limits, statusLog, now }
@@ -160,7 +162,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const stop = Effect.sync(() => stopServing({ changes, client, feed, statusSource }))
     yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper, client), stop))
     yield* afterEnd(node.await, statusSource, stop)
-    yield* Effect.forkScoped(ticking(alarm, client))
+    yield* Microtask.forkScoped(ticking(alarm, client))
     const tail = tailReader(machine, algorithm, host.state)
     const stored = yield* storedReader(settings, machine, algorithmOf)
     const rest = () =>
@@ -217,7 +219,7 @@ const afterEnd = (
   statusSource: { halt: Halt | undefined },
   stop: Effect.Effect<void>
 ) =>
-  Effect.forkScoped(Effect.flatMap(end, ({ reason }) => {
+  Microtask.forkScoped(Effect.flatMap(end, ({ reason }) => {
     statusSource.halt = haltStatusOf(reason)
     return stop
   }))
@@ -260,7 +262,7 @@ const warnOfUnknown = (
   members: ReadonlyArray<NodeId>
 ): Effect.Effect<void> => {
   const others = nodes.filter((id) => !members.includes(id))
-  return members.length === 0 || !nodes.includes(node) || others.length === 0 ? Effect.void : Effect.logWarning(
+  return members.length === 0 || !nodes.includes(node) || others.length === 0 ? Effect.void : ObservedLog.warning(
     `${node}: its data do not have ${others.join(", ")} as members, and a restart adds none; add ` +
       `members while the cluster runs, and start them with ${joinSetting}`
   )

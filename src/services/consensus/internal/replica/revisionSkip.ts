@@ -15,17 +15,18 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Batch } from "./batch.js"
 import { anyLower, controlBatch } from "./controlEntries.js"
 
 /** Provided to the replica of a member that may have been restored. */
-export class Restore extends Context.Tag("synod/internal/Restore")<Restore, {
+export class Restore extends Context.Service<Restore, {
   /** The revision of the backup. `undefined` if the cluster began empty. */
   readonly revision: () => number | undefined
   readonly onSkip: (revision: number) => void
   /** Set if the revision of the backup is unknown, and `revision` is a bound. Any node then skips to the next one. */
   readonly isBound?: boolean
-}>() {}
+}>()("synod/internal/Restore") {}
 
 /** Revisions are microseconds since the beginning of 2025. They are safe integers for 285 years. */
 const epochMillis = Date.UTC(2025, 0, 1)
@@ -61,7 +62,7 @@ export const make = (
       isDone = (state()?.machine.revision ?? 0) > from
       return !isDone
     }
-    yield* Effect.forkScoped(Effect.gen(function*() {
+    yield* Microtask.forkScoped(Effect.gen(function*() {
       // a member that learns of the backup later was admitted by a leader, and may succeed it
       for (;;) {
         if (isDone) return // `isDue` sets it

@@ -8,4 +8,4 @@ import type { Codec } from "../../../../network/Codec.js"
  * @since 0.1.0
  * @category models
  */
-export type Shape<A, I> = Schema.Schema<A, I> | Codec<A>
+export type Shape<A, I> = Schema.Codec<A, I> | Codec<A>

@@ -6,8 +6,10 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Standstill from "../../../../edition/time/Standstill.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import type { Administration, Answered, Request, TakeSnapshot } from "../../../../protocols/replication/Types.js"
+import * as Standstill from "../../../../time/Standstill.js"
 import type { Outcomes } from "./outcomes/Outcomes.js"
 import type { ImageWriter } from "./snapshot/writer.js"
 
@@ -25,7 +27,7 @@ const lastTurns = 64
  * loop, so that a stop needs no timer. An application that can wait longer calls `transferLeadership` first.
  */
 const handOver = (ask: Ask): Effect.Effect<void> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     let turns = lastTurns
     const end = () => {
       turns = 0
@@ -55,7 +57,7 @@ const snapshotMillis = 10_000
  * time.
  */
 const within = (millis: number, begin: (end: () => void) => void): Effect.Effect<void> =>
-  Effect.async((resume) => {
+  Microtask.callback((resume) => {
     const end = () => {
       clearTimeout(timer)
       resume(Effect.void)
@@ -155,7 +157,7 @@ export const reachCheckpoint = (ask: Ask, isReached: () => boolean): Effect.Effe
     const isDue = () => !isOver && !isReached()
     for (let missed = 0; missed < maxMissedReads && isDue();) missed = (yield* catchUp(ask)) ? 0 : missed + 1
     clearTimeout(timer)
-    if (!isReached()) yield* Effect.logWarning(missedCheckpoint)
+    if (!isReached()) yield* ObservedLog.warning(missedCheckpoint)
   })
 
 const missedSnapshot = "this node stops without a snapshot, because the members have not decided the outcome of its " +
@@ -192,7 +194,7 @@ export const leave = (
     const maySnapshot = !outcomes.isUndecided || (yield* awaitRecords(outcomes, applied))
     const seen = endCalls?.() ?? 0
     if (isInTouch && applied() < seen) yield* catchUpFully(ask, applied)
-    if (!maySnapshot) return yield* Effect.logWarning(missedSnapshot)
+    if (!maySnapshot) return yield* ObservedLog.warning(missedSnapshot)
     const snapshot = takeSnapshot(ask, imageWriter)
     yield* isRemote ? Standstill.finalizer(snapshot) : snapshot
   })

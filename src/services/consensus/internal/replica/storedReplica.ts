@@ -59,7 +59,7 @@ export const storedReader = <S, C, R, P extends Replicating<S, C, R>>(
     )
     return read.pipe(
       Effect.mapError(({ message }) => message),
-      Effect.catchAllDefect((defect) => Effect.fail(String(defect))), // a damaged page or row throws
+      Effect.catchDefect((defect) => Effect.fail(String(defect))), // a damaged page or row throws
       Effect.flatMap((found) => typeof found === "string" ? Effect.fail(found) : Effect.succeed(found))
     )
   })

@@ -78,7 +78,7 @@ export class Announcements {
 
   /** Returns the highest position that a release with a wanted text has announced, or 0. */
   highest(isWanted: (text: string) => boolean) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { byRelease } = yield* this.using((view) => Effect.as(catchUp(view), view))
       let highest = 0
       for (const [release, position] of byRelease) {
@@ -90,7 +90,7 @@ export class Announcements {
 
   /** The trouble of this log must not be taken for that of the commands. If it has lost entries, it is read anew. */
   private using<A>(use: (view: View) => Effect.Effect<A, LogCompacted | LogError | LogOutcomeUnknown>) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       this.view ??= { log: yield* this.open, byRelease: new Map(), through: 0, uncompacted: 0 }
       return yield* use(this.view)
     }).pipe(Effect.mapError((cause): LogError => {

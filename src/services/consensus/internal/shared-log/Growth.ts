@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { LogRefused } from "../../SharedLogError.js"
 import { schemasIn } from "../replica/divergence/messages.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
@@ -54,7 +55,7 @@ export class Growth<S, C, R> {
     isNarrower: (text: string) => boolean
   ): Effect.Effect<never> {
     const { hold, log, snapshotEvery, written } = this
-    const review = Effect.gen(this, function*() {
+    const review = Effect.gen({ self: this }, function*() {
       if (!written.mayDrop || !written.isMixed || this.count < overdue * snapshotEvery) return undefined
       this.onSnapshot(Option.getOrUndefined(yield* log.snapshot.load)?.position ?? 0)
       if (this.count < overdue * snapshotEvery) return undefined
@@ -73,6 +74,6 @@ export class Growth<S, C, R> {
       return new LogRefused({ engine: "The shared log", reason: "TooLarge", detail })
     })
     const update = Effect.map(review, (refusal) => void (this.refusal = refusal))
-    return Effect.forever(Effect.delay(Effect.ignore(update), reviewMillis))
+    return Microtask.forever(Effect.delay(Effect.ignore(update), reviewMillis))
   }
 }

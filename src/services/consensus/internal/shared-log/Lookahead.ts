@@ -68,7 +68,7 @@ export class Lookahead<S, C, R> {
 
   /** Like `Log.read`, but the pages of a pass may grow beyond `limit`. */
   readonly read = (after: number, limit: number): Effect.Effect<Page, LogCompacted | LogError | NodeHalted> =>
-    this.pass === undefined ? this.log.read(after, limit) : Effect.gen(this, function*() {
+    this.pass === undefined ? this.log.read(after, limit) : Effect.gen({ self: this }, function*() {
       // the node may have executed entries that it has appended itself
       if (this.pass !== undefined && after > this.pass.through) this.onLoad(after)
       const { pass } = this
@@ -92,11 +92,11 @@ export class Lookahead<S, C, R> {
     })
 
   private extend(pass: Pass, limit: number) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { through } = pass
       const page = yield* this.log.read(through, limit)
       // the replay halts at an entry that this node cannot read, and says why
-      const decoded = yield* Effect.catchAllDefect(
+      const decoded = yield* Effect.catchDefect(
         this.entries.decodeAll(page.entries.filter((entry) => !isImport(entry))),
         (defect) => defect instanceof NodeHalted ? Effect.succeed([]) : Effect.die(defect)
       )

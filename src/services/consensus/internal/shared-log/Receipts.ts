@@ -22,10 +22,11 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Durations from "../../../../edition/time/Durations.js"
-import * as Standstill from "../../../../edition/time/Standstill.js"
-import { shielded } from "../../../../edition/Waits.js"
+import * as Semaphore from "effect/Semaphore"
+import { shielded } from "../../../../fibers/Waits.js"
 import { isUndeclared } from "../../../../network/codec/translation/edits.js"
+import * as Durations from "../../../../time/Durations.js"
+import * as Standstill from "../../../../time/Standstill.js"
 import { LogCompacted, LogUnavailable } from "../../SharedLogError.js"
 import { cached } from "../replica/upgrade/cached.js"
 import { parse, partOf } from "../replica/upgrade/descriptions.js"
@@ -58,7 +59,7 @@ export class Receipts<S, C, R> {
   private hasChecked = false
   private readonly further = new Map<string, ReturnType<typeof furtherFields>>()
   /** The protocol repeats a read that takes long, which must not begin a second replay. */
-  private readonly replays = Effect.unsafeMakeSemaphore(1)
+  private readonly replays = Semaphore.makeUnsafe(1)
 
   constructor(
     private readonly log: Log,
@@ -90,7 +91,7 @@ export class Receipts<S, C, R> {
       if (position > last && this.isNarrower(text)) last = position
     }
     if (last <= after && this.hasChecked) return Effect.void
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (last > after) {
         onReceipt(last)
         yield* this.write(last)
@@ -104,7 +105,7 @@ export class Receipts<S, C, R> {
   /** Runs when the node has stopped. A receipt beyond its last snapshot would hold the others although it was not killed. */
   readonly finish: Effect.Effect<void> = Effect.suspend(() => {
     if (this.attempted === 0) return Effect.void
-    const save = Effect.gen(this, function*() {
+    const save = Effect.gen({ self: this }, function*() {
       const saved = yield* this.saved()
       if (saved >= this.attempted) return
       yield* this.write(this.attempted)
@@ -129,7 +130,7 @@ export class Receipts<S, C, R> {
 
   /** Returns the last position that a narrower release has announced, once a snapshot covers it, or else `after`. */
   private decide(after: number) {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       for (let covered = 0;;) {
         const position = yield* this.announcements.highest(this.isNarrower)
         // an announcement beyond the end is left from entries that the engine has lost

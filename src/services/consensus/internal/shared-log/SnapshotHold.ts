@@ -8,8 +8,10 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { schemasIn } from "../replica/divergence/messages.js"
 import { heldSnapshots } from "../replica/upgrade/edits.js"
 import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
@@ -50,7 +52,7 @@ export class SnapshotHold<S, C, R> {
   allowsSave(position: number, declarations: ReadonlyArray<string>) {
     const { announcements, entries, isAccepted, log, written } = this
     const isLater = (text: string) => written.lostInReplay(text).length > 0 && written.predates(text)
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (!written.mayDrop) return true
       if ((yield* this.isHeld) || (!isAccepted && declarations.map(schemasIn).some(isLater))) return false
       yield* announcements.add(position)
@@ -70,7 +72,7 @@ export class SnapshotHold<S, C, R> {
   )
 
   /** Keeps `problem` up to date, also at a node that is not due to save a snapshot. */
-  readonly watch: Effect.Effect<never> = Effect.forever(Effect.delay(this.isHeld, reviewMillis))
+  readonly watch: Effect.Effect<never> = Microtask.forever(Effect.delay(this.isHeld, reviewMillis))
 
   /** Returns the Schemas and the position of the last command whose values this node may lack. */
   private cause(): readonly [text: string, position: number] | undefined {
@@ -81,7 +83,7 @@ export class SnapshotHold<S, C, R> {
 
   private review() {
     const { entries, log, node, written } = this
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const last = this.cause()?.[1]
       if (last === undefined) return void (this.problem = undefined)
       const snapshot = Option.getOrUndefined(yield* log.snapshot.load)
@@ -90,13 +92,13 @@ export class SnapshotHold<S, C, R> {
         this.tried = index
         // it throws if the state has a value that this release would lose
         const read = () => layout && written.renewed(data, layout, index)
-        if (Either.isRight(Either.try(read))) this.settle(index)
+        if (Result.isSuccess(Result.try(read))) this.settle(index)
       }
       const [text] = this.cause() ?? []
       const token = written.replayToken((snapshot?.position ?? 0) + 1)
       const known = this.problem
       this.problem = text && heldSnapshots(written.lostInReplay(text), token)
-      if (known === undefined && this.problem !== undefined) yield* Effect.logWarning(`${node}: ${this.problem}`)
+      if (known === undefined && this.problem !== undefined) yield* ObservedLog.warning(`${node}: ${this.problem}`)
     })
   }
 }

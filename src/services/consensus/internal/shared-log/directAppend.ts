@@ -8,6 +8,7 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { LogError, LogOutcomeUnknown } from "../../SharedLogError.js"
 import type { Appended, Log } from "./types.js"
 
@@ -23,8 +24,8 @@ const known = new WeakMap<Log["append"], DirectAppend>()
 export const appendBy = (direct: DirectAppend): Log["append"] => {
   const append: Log["append"] = (entries) =>
     entries.length === 0
-      ? Effect.dieMessage("an append needs at least one entry")
-      : Effect.async((resume) => Effect.sync(direct(entries, resume)))
+      ? Effect.die(new Error("an append needs at least one entry"))
+      : Microtask.callback((resume) => Effect.sync(direct(entries, resume)))
   known.set(append, direct)
   return append
 }

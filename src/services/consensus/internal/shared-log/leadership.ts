@@ -4,9 +4,11 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
+import { interrupt } from "../../../../fibers/resumption.js"
 import { CurrentProblems } from "../../../../node/internal/Problems.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Log } from "./types.js"
 
 /** The pause after a refused campaign. */
@@ -26,16 +28,16 @@ export const keepCampaigning = (log: Log, node: string, leads: (term: number) =>
     }))
     // Effect 3 forgets an interruption that arrives during a later finalizer of a scope, and this loop would then never end
     const apart = Effect.acquireUseRelease(
-      Effect.fork(Effect.interruptible(lead)),
-      (fiber) => Effect.flatten(Fibers.exitOf(fiber)),
-      (fiber) => Effect.suspend(() => (Fibers.interrupt(fiber), Fibers.exitOf(fiber)))
+      Microtask.forkChild(Effect.interruptible(lead)),
+      (fiber) => Effect.flatten(Microtask.awaitFiber(fiber)),
+      (fiber) => Effect.suspend(() => (interrupt(fiber), Microtask.awaitFiber(fiber)))
     )
-    return Effect.forever(Effect.catchAll(apart, ({ message }) => {
+    return Microtask.forever(Effect.catch(apart, ({ message }) => {
       const problem = `${node} cannot take the lease of the log ${log.name}, and keeps trying: ${message}`
-      const report = message === reported ? Effect.void : Effect.logWarning(problem)
+      const report = message === reported ? Effect.void : ObservedLog.warning(problem)
       problems.set("lease", problem)
       reported = message
       // a campaign that is not refused may never end, so only the next refusal shows that the problem lasts
-      return Effect.map(Effect.zipRight(report, Durations.sleep(pauseMillis)), () => problems.set("lease", undefined))
+      return Effect.map(Effect.andThen(report, Durations.sleep(pauseMillis)), () => problems.set("lease", undefined))
     }))
   })

@@ -11,8 +11,9 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
-import * as Durations from "../../../../edition/time/Durations.js"
-import * as Standstill from "../../../../edition/time/Standstill.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
+import * as Standstill from "../../../../time/Standstill.js"
 import type { LogError, LogRefused } from "../../SharedLogError.js"
 import type { Leadership } from "./types.js"
 
@@ -38,8 +39,8 @@ export const campaign = (
     const attempt: Effect.Effect<{ readonly term: number; readonly begun: number }, LogRefused> = Effect.suspend(() => {
       const begun = now()
       return acquire.pipe(
-        Effect.catchAll((error) => error._tag === "LogRefused" ? Effect.fail(error) : Effect.succeed(undefined)),
-        Effect.flatMap((term) => term === undefined ? Effect.zipRight(pause, attempt) : Effect.succeed({ term, begun }))
+        Effect.catch((error) => error._tag === "LogRefused" ? Effect.fail(error) : Effect.succeed(undefined)),
+        Effect.flatMap((term) => term === undefined ? Effect.andThen(pause, attempt) : Effect.succeed({ term, begun }))
       )
     })
     const { begun, term } = yield* Effect.acquireRelease(
@@ -58,6 +59,6 @@ export const campaign = (
         until = asked + heldPart * millis
       }
     })
-    yield* Effect.forkScoped(Effect.zipRight(hold, Deferred.succeed(lost, undefined)))
-    return { term, lost: Deferred.await(lost) }
+    yield* Microtask.forkScoped(Effect.andThen(hold, Deferred.succeed(lost, undefined)))
+    return { term, lost: Microtask.awaitDeferred(lost) }
   })

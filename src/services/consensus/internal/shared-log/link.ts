@@ -12,6 +12,8 @@ import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { CurrentProblems } from "../../../../node/internal/Problems.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Message, Ticket } from "../../../../protocols/shared-log/Types.js"
@@ -137,12 +139,12 @@ export const link = <S, C, R>(
       }
     }
 
-    yield* Effect.forkScoped(
+    yield* Microtask.forkScoped(
       Stream.runForEach(log.news, (position) => Effect.sync(() => onNews(position)))
     )
-    yield* Effect.forkScoped(keepCampaigning(log, node, leads))
-    yield* Effect.forkScoped(contact.hold.watch)
-    yield* Effect.forkScoped(contact.growth.watch(contact.declarations, contact.receipts.isNarrower))
+    yield* Microtask.forkScoped(keepCampaigning(log, node, leads))
+    yield* Microtask.forkScoped(contact.hold.watch)
+    yield* Microtask.forkScoped(contact.growth.watch(contact.declarations, contact.receipts.isNarrower))
 
     /** The last refusal of each kind of request. The status alone would hide that only snapshots are refused. */
     const refusals = new Map<Requested<Batch<C>>["_tag"], string>()
@@ -152,7 +154,7 @@ export const link = <S, C, R>(
       refusals.set(_tag, message)
       const problem = `${node} cannot ${actions[_tag]} the log ${log.name}, and keeps trying: ${message}`
       problems.set(_tag, problem)
-      run(Effect.logWarning(problem))
+      run(ObservedLog.warning(problem))
     }
 
     /** A defect halts the node. An interrupted request has no answer, because its log was closed. */
@@ -166,8 +168,8 @@ export const link = <S, C, R>(
         reading.succeeded(request)
         noteAnswer(contact, exit.value)
         receive(exit.value)
-      } else if (!Cause.isInterruptedOnly(exit.cause)) {
-        const error = Option.getOrElse(Cause.failureOption(exit.cause), () => halted(Cause.squash(exit.cause)))
+      } else if (!Cause.hasInterruptsOnly(exit.cause)) {
+        const error = Option.getOrElse(Cause.findErrorOption(exit.cause), () => halted(Cause.squash(exit.cause)))
         if (error._tag === "LogRefused") report(request, error)
         if (error._tag === "LogRefused" || error._tag === "LogUnavailable") reading.failed(request, error)
         receive(failed(contact, request, error))

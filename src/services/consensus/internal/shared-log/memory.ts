@@ -52,11 +52,11 @@ export class Ledger {
     }
     return {
       append: (data: ReadonlyArray<Uint8Array>): Effect.Effect<Appended, LogRefused | LogWentBack> =>
-        Effect.zipRight(
+        Effect.andThen(
           check(),
           Effect.suspend(() => {
             const bytes = data.reduce((sum, { length }) => sum + length, 0)
-            if (data.length === 0) return Effect.dieMessage("an append needs at least one entry")
+            if (data.length === 0) return Effect.die(new Error("an append needs at least one entry"))
             if (data.length > this.limits.appendEntries || bytes > this.limits.appendBytes) {
               return refuse("TooLarge", `${data.length} entries with ${bytes} bytes`)
             }
@@ -68,10 +68,10 @@ export class Ledger {
             return Effect.succeed({ positions: added.map(({ position }) => position), previous })
           })
         ),
-      save: (saved: Saved): Effect.Effect<void, LogRefused | LogWentBack> => Effect.zipRight(check(), this.save(saved)),
+      save: (saved: Saved): Effect.Effect<void, LogRefused | LogWentBack> => Effect.andThen(check(), this.save(saved)),
       head: (): Effect.Effect<number, LogWentBack> => Effect.map(check(), () => this.head),
       read: (after: number, limit: number): Effect.Effect<Page, LogCompacted | LogWentBack> =>
-        Effect.zipRight(
+        Effect.andThen(
           check(),
           Effect.suspend(() => {
             if (after < this.floor) return Effect.fail(new LogCompacted({ log: this.name, floor: this.floor }))

@@ -9,7 +9,8 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
+import * as Durations from "../../../../time/Durations.js"
 import { keepCampaigning } from "./leadership.js"
 import type { Leadership, Log } from "./types.js"
 
@@ -25,12 +26,12 @@ const confirmingLooks = 3
 export const keepName = (log: Log, node: string, first: Leadership): Effect.Effect<void> =>
   Effect.suspend(() => {
     let [term, isHeld, looks] = [first.term, true, 0]
-    const changed = Effect.unsafeMakeLatch(true)
+    const changed = new Microtask.Latch(true)
     const leads = (next: number): void => {
       isHeld = next > 0
       looks = 0
       if (isHeld) term = next
-      changed.unsafeOpen()
+      changed.openUnsafe()
     }
     /** Returns whether another process has the name. */
     const look = Effect.gen(function*() {
@@ -38,15 +39,15 @@ export const keepName = (log: Log, node: string, first: Leadership): Effect.Effe
       if (isHeld) {
         const position = term
         yield* log.snapshot.save({ position, pieces: Stream.empty })
-        if (isHeld && term === position) changed.unsafeClose()
+        if (isHeld && term === position) changed.closeUnsafe()
         return false
       }
       yield* Durations.sleep(lookMillis)
       const latest = Option.getOrUndefined(yield* log.snapshot.load)?.position ?? 0
       return !isHeld && latest > term && ++looks >= confirmingLooks
-    }).pipe(Effect.catchAll(() => Effect.as(Durations.sleep(lookMillis), false)))
+    }).pipe(Effect.catch(() => Effect.as(Durations.sleep(lookMillis), false)))
     return Effect.raceFirst(
       Effect.asVoid(Effect.repeat(look, { until: (isTaken) => isTaken })),
-      Effect.zipRight(Effect.map(first.lost, () => leads(0)), keepCampaigning(log, node, leads))
+      Effect.andThen(Effect.map(first.lost, () => leads(0)), keepCampaigning(log, node, leads))
     )
   })

@@ -4,16 +4,15 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Fibers from "../../../../edition/Fibers.js"
-import * as Sides from "../../../../edition/Sides.js"
-import * as Standstill from "../../../../edition/time/Standstill.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { encodeSync, Reader } from "../../../../network/Codec.js"
 import { ownVersion } from "../../../../network/internal/version.js"
 import type { Endpoint, JoinOptions, NetworkService } from "../../../../network/Network.js"
 import type { NodeHalted } from "../../../../node/NodeError.js"
+import * as Standstill from "../../../../time/Standstill.js"
 import type { LogError } from "../../SharedLogError.js"
 import type { Entries } from "./entries.js"
 import type { Contact, Received } from "./link.js"
@@ -42,8 +41,8 @@ const patientScope = (onEnd: () => void): Effect.Effect<Scope.Scope, never, Scop
   Effect.acquireRelease(Scope.make(), (own, exit) =>
     Effect.gen(function*() {
       onEnd()
-      const closing = yield* Effect.forkDaemon(Scope.close(own, exit))
-      yield* Effect.interruptible(Effect.raceFirst(Fibers.exitOf(closing), Standstill.deadline(farewellMillis)))
+      const closing = yield* Microtask.forkDetach(Scope.close(own, exit))
+      yield* Effect.interruptible(Effect.raceFirst(Microtask.awaitFiber(closing), Standstill.deadline(farewellMillis)))
     }))
 
 export const logNetwork = <S, C, R>(
@@ -62,8 +61,8 @@ export const logNetwork = <S, C, R>(
     }
     /** Mail that this release cannot read is lost, as any message may be. */
     const onMail = (from: NodeId, bytes: Uint8Array): void => {
-      const message = Either.try(() => codec.decode(new Reader(bytes)))
-      if (Either.isRight(message)) receive(from, Sides.right(message))
+      const message = Result.try(() => codec.decode(new Reader(bytes)))
+      if (Result.isSuccess(message)) receive(from, message.success)
     }
     return Effect.flatMap(patientScope(() => void (isOver = true)), (own) =>
       Effect.gen(function*() {
@@ -84,7 +83,7 @@ export const logNetwork = <S, C, R>(
           (message) => receive(logId, message),
           (term) => peers.leads(term)
         )
-        yield* Effect.forkScoped(Effect.map(halt, (error) => receive(logId, { _tag: "Halt", error })))
+        yield* Microtask.forkScoped(Effect.map(halt, (error) => receive(logId, { _tag: "Halt", error })))
         const endpoint: Endpoint<Received<C>> = {
           node,
           channel,
@@ -96,7 +95,7 @@ export const logNetwork = <S, C, R>(
           resume: () => {}
         }
         return endpoint as unknown as Endpoint<M>
-      }).pipe(Scope.extend(own)))
+      }).pipe(Scope.provide(own)))
   },
   stats: Effect.succeed({ sent: 0, received: 0, bytesSent: 0, bytesReceived: 0, connections: 0, dropped: {} })
 })

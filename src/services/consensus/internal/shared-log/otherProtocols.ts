@@ -9,6 +9,7 @@
 import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import { ownVersion } from "../../../../network/internal/version.js"
 import type { LogCompacted, LogError } from "../../SharedLogError.js"
 import { encodeNote, type Greeting } from "./notes.js"
@@ -34,8 +35,8 @@ export const refusalOfOtherProtocol = (
         Effect.map(() => gone.add(other)),
         Effect.ignore,
         Effect.interruptible,
-        Effect.forkScoped,
-        Scope.extend(scope)
+        Microtask.forkScoped,
+        Scope.provide(scope)
       )
     // others that start now would wait for the last greeting under this name, whose lease this node holds
     const farewell = Effect.ignore(Effect.suspend(() => notes.append([encodeNote({ _tag: "Farewell", from: node })])))
@@ -44,7 +45,7 @@ export const refusalOfOtherProtocol = (
       notes,
       node,
       isOther,
-      (suspects) => Effect.zipRight(farewell, Effect.forEach(suspects, watch, { discard: true }))
+      (suspects) => Effect.andThen(farewell, Effect.forEach(suspects, watch, { discard: true }))
     )
     if (running === undefined) {
       return undefined

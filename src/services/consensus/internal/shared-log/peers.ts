@@ -15,8 +15,10 @@ import * as Queue from "effect/Queue"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import type { PeerSpeech } from "../../../../network/Network.js"
+import * as OldStream from "../../../../old/Stream.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { LogCompacted, LogError } from "../../SharedLogError.js"
 import type { Greeting, Note } from "./notes.js"
 import { decodeNote, encodeNote } from "./notes.js"
@@ -88,12 +90,12 @@ class Peers {
     this.term = term
     this.greetAt = 0
     this.tellLeader()
-    Queue.unsafeOffer(this.wake, 0)
+    Queue.offerUnsafe(this.wake, 0)
   }
 
   send(to: NodeId, bytes: Uint8Array): void {
     this.outgoing.push({ _tag: "Mail", from: this.port.node, to, bytes })
-    Queue.unsafeOffer(this.wake, 0)
+    Queue.offerUnsafe(this.wake, 0)
   }
 
   /** The node with the latest term leads, unless it has gone. */
@@ -139,7 +141,7 @@ class Peers {
   private readonly write: Effect.Effect<void> = Effect.suspend(() => {
     const isGreeting = this.now() >= this.greetAt
     const notes = this.outgoing.splice(0, this.log.limits.appendEntries - Number(isGreeting))
-    if (this.outgoing.length > 0) Queue.unsafeOffer(this.wake, 0)
+    if (this.outgoing.length > 0) Queue.offerUnsafe(this.wake, 0)
     if (isGreeting) {
       notes.push(this.greeting())
       this.greetAt = this.now() + greetMillis
@@ -152,7 +154,7 @@ class Peers {
 
   /** Writes, and then reads new notes, also if the engine refuses writes. */
   private readonly turn: Effect.Effect<void, LogCompacted | LogError> = Effect.suspend(() =>
-    Effect.zipRight(this.write, this.catchUp)
+    Effect.andThen(this.write, this.catchUp)
   )
 
   private readonly read: Effect.Effect<void, LogCompacted | LogError> = Effect.suspend(() => {
@@ -169,7 +171,7 @@ class Peers {
     })
   })
 
-  private readonly catchUp = Effect.catchTag(this.read, "LogCompacted", () => Effect.zipRight(this.load, this.read))
+  private readonly catchUp = Effect.catchTag(this.read, "LogCompacted", () => Effect.andThen(this.load, this.read))
 
   /** Reads the new notes, and returns the declarations of the other nodes that run. */
   readonly declarations: Effect.Effect<ReadonlyArray<string>> = Effect.map(
@@ -181,7 +183,7 @@ class Peers {
     Effect.flatMap(this.log.snapshot.load, (found) => {
       if (Option.isNone(found)) return Effect.void
       const { pieces, position } = found.value
-      return Effect.map(Stream.runCollect(pieces), (all) => {
+      return Effect.map(OldStream.runCollect(pieces), (all) => {
         for (const piece of Chunk.toReadonlyArray(all)) this.heard(decodeNote(piece))
         this.through = Math.max(this.through, position)
       })
@@ -192,7 +194,7 @@ class Peers {
     const greetings = [this.greeting(), ...this.present.map(({ greeting }) => greeting)]
     const pieces = Stream.fromIterable(greetings.map(encodeNote))
     return this.log.snapshot.save({ position: this.through, pieces }).pipe(
-      Effect.zipRight(this.log.compact(this.through)),
+      Effect.andThen(this.log.compact(this.through)),
       Effect.map(() => void (this.count = 0))
     )
   })
@@ -203,13 +205,13 @@ class Peers {
       this.log = log
       this.through = this.greetAt = this.newest = 0
       for (const node of this.peers.keys()) this.left(node)
-      Queue.unsafeOffer(this.wake, 0)
+      Queue.offerUnsafe(this.wake, 0)
     })
   )
 
   /** A turn fails only if the engine fails. The next one tries again. */
   readonly run: Effect.Effect<never> = Effect.suspend(() =>
-    Effect.forever(Effect.zipRight(
+    Microtask.forever(Effect.andThen(
       Effect.ignore(Effect.catchTag(this.turn, "LogWentBack", () => this.restart)),
       Effect.raceFirst(Queue.take(this.wake), Durations.sleep(lookMillis))
     ))
@@ -221,12 +223,12 @@ class Peers {
     beforeWait: BeforeWait
   ): Effect.Effect<Greeting | undefined, LogCompacted | LogError> {
     const wanted = () => this.present.filter(({ greeting }) => isWanted(greeting))
-    return Effect.gen(this, function*() {
-      yield* Effect.zipRight(this.load, this.catchUp)
+    return Effect.gen({ self: this }, function*() {
+      yield* Effect.andThen(this.load, this.catchUp)
       const first = new Set(wanted())
       if (first.size > 0) yield* beforeWait([...first].map(({ greeting }) => greeting.from))
       while (wanted().length > 0) {
-        yield* Effect.zipRight(Durations.sleep(signMillis), this.catchUp)
+        yield* Effect.andThen(Durations.sleep(signMillis), this.catchUp)
         const running = wanted().find((peer) => !first.has(peer))
         if (running !== undefined) return running.greeting
       }
@@ -235,7 +237,7 @@ class Peers {
   }
 
   /** Reads which nodes run. */
-  readonly begin = Effect.zipRight(this.load, this.turn)
+  readonly begin = Effect.andThen(this.load, this.turn)
 
   readonly end: Effect.Effect<void> = Effect.suspend(() =>
     Effect.ignore(this.log.append([encodeNote({ _tag: "Farewell", from: this.port.node })]))
@@ -260,7 +262,7 @@ export const findRunning = (
       onMail: () => {},
       onLeader: () => {}
     }
-    const wake = yield* Queue.sliding<number>(1)
+    const wake = yield* Microtask.queue<number>({ capacity: 1, strategy: "sliding" })
     return yield* new Peers(log, Effect.succeed(log), port, yield* Durations.makeStopwatch, wake).awaitSign(
       isWanted,
       beforeWait
@@ -274,11 +276,11 @@ export const make = (
   port: Port
 ): Effect.Effect<Peers, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const wake = yield* Queue.sliding<number>(1)
-    const peers = new Peers(log, Scope.extend(reopen, yield* Effect.scope), port, yield* Durations.makeStopwatch, wake)
+    const wake = yield* Microtask.queue<number>({ capacity: 1, strategy: "sliding" })
+    const peers = new Peers(log, Scope.provide(reopen, yield* Effect.scope), port, yield* Durations.makeStopwatch, wake)
     yield* Effect.ignore(peers.begin)
     yield* Effect.addFinalizer(() => peers.end)
-    yield* Effect.forkScoped(Stream.runForEach(log.news, (position) => Queue.offer(wake, position)))
-    yield* Effect.forkScoped(peers.run)
+    yield* Microtask.forkScoped(Stream.runForEach(log.news, (position) => Queue.offer(wake, position)))
+    yield* Microtask.forkScoped(peers.run)
     return peers
   })

@@ -43,7 +43,7 @@ export class Schemas {
   }
 
   private readonly introduce: Effect.Effect<void, LogError | LogCompacted | LogOutcomeUnknown> = Effect.suspend(() =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const { initial, text } = this.layout
       yield* this.update
       const { problem } = initial

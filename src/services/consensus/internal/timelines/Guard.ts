@@ -17,6 +17,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import type { Address } from "../../../../network/TcpOptions.js"
 import type { Timeline } from "../../../../postgres/timeline.js"
@@ -514,7 +515,7 @@ export class Guard {
     if (this.problem === before) return Effect.void
     return this.problem === undefined
       ? Effect.logInfo(`${subject}: this node serves again: no other server of PostgreSQL has priority over its own`)
-      : Effect.logError(`${subject}: ${this.problem}`)
+      : ObservedLog.error(`${subject}: ${this.problem}`)
   }
 
   private notesFor(last: Observation, hasFollowed: boolean): ReadonlyArray<Notes.Note> {

@@ -6,11 +6,12 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
-import * as Durations from "../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../fibers/Microtask.js"
 import * as Codec from "../../../../network/Codec.js"
 import type { Endpoint, NetworkService } from "../../../../network/Network.js"
 import type { NetworkJoinError } from "../../../../network/NetworkError.js"
 import type { Timeline } from "../../../../postgres/timeline.js"
+import * as Durations from "../../../../time/Durations.js"
 import type { Log, SharedLogService } from "../../SharedLog.js"
 import { type LogError, LogOutcomeUnknown, LogUnavailable } from "../../SharedLogError.js"
 import { type Addresses, Guard } from "./Guard.js"
@@ -48,8 +49,8 @@ export class LogGuard {
   private own: Timeline | undefined
   private isStarting = true
   /** Open if the next look must not wait for its time. */
-  private readonly haste = Effect.unsafeMakeLatch()
-  private readonly admission = Effect.unsafeMakeLatch()
+  private readonly haste = new Microtask.Latch()
+  private readonly admission = new Microtask.Latch()
   /** Waits until the node may publish its address and connect to others. */
   readonly admitted: Effect.Effect<void> = this.admission.await
 
@@ -58,7 +59,7 @@ export class LogGuard {
       node,
       isHost: hasNetwork,
       reset: server.reset,
-      hurry: () => this.haste.unsafeOpen(),
+      hurry: () => this.haste.openUnsafe(),
       directory: () => this.endpoint?.directory,
       tell: (to, side) => {
         const { endpoint } = this
@@ -118,7 +119,7 @@ export class LogGuard {
   start(cluster: Cluster): Effect.Effect<void, NetworkJoinError, Scope.Scope> {
     const { guard, node } = this
     const { lostAfter, network } = cluster
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       this.endpoint = yield* network.join({
         node,
         channel: "synod/timelines",
@@ -139,11 +140,11 @@ export class LogGuard {
       // a server that is read-only, or waits for its standby, still answers each look
       const probe = Effect.suspend(() => guard.obstacle === undefined ? this.write(this.server.probe) : Effect.void)
       // the heartbeats go on while the server is silent
-      const rest = Effect.zipRight(Effect.raceFirst(pause, this.haste.await), this.haste.close)
+      const rest = Effect.andThen(Effect.raceFirst(pause, this.haste.await), this.haste.close)
       for (const round of [[look, rest], [beat, pause], [probe, pause]]) {
-        yield* Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.all(round))))
+        yield* Microtask.forkScoped(Effect.interruptible(Microtask.forever(Effect.all(round))))
       }
-      yield* Effect.interruptible(Effect.raceFirst(Deferred.await(started), Durations.sleep(2 * lostAfter)))
+      yield* Effect.interruptible(Effect.raceFirst(Microtask.awaitDeferred(started), Durations.sleep(2 * lostAfter)))
     })
   }
 
@@ -155,10 +156,10 @@ export class LogGuard {
       Effect.ignore(look),
       Effect.sync(() => this.guard.beat())
     ])
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* look
       yield* Effect.addFinalizer(() => Effect.sync(this.server.unbind))
-      yield* Effect.forkScoped(Effect.interruptible(Effect.forever(round)))
+      yield* Microtask.forkScoped(Effect.interruptible(Microtask.forever(round)))
     })
   }
 
@@ -168,7 +169,7 @@ export class LogGuard {
     const hosts = () =>
       members().filter((other) => endpoint?.directory !== undefined || endpoint?.reachable(other))
         .map((other) => [other, Number(this.beats > beatsUntilLost)] as const)
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const call = guard.begin()
       const found = yield* server.look
       const asksOthers = !this.hasLooked && found !== undefined && (found.own.number > 1 || mayBeCopy(found))
@@ -181,7 +182,7 @@ export class LogGuard {
       const notes = guard.observe(found && { ...found, identity: 0, hosts, addresses: () => addresses }, call)
       const { isPlacing } = guard
       this.isStarting ||= isPlacing
-      if (!guard.keepsApart) this.admission.unsafeOpen()
+      if (!guard.keepsApart) this.admission.openUnsafe()
       yield* guard.logChange("shared log", before)
       if (notes.length > 0) yield* this.write(Effect.forEach(notes, (note) => server.write(...note)), notes)
       this.isStarting = isPlacing

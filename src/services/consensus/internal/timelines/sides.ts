@@ -50,7 +50,7 @@ export const Side = Schema.Struct({
 })
 export type Side = typeof Side.Type
 
-const decode = Schema.decodeUnknownOption(Schema.parseJson(Side))
+const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Side))
 
 export const parseSide = (json: string | undefined): Side | undefined => Option.getOrUndefined(decode(json))
 

@@ -17,30 +17,31 @@ import type * as SuzukiKasami from "../../../../protocols/mutual-exclusion/Suzuk
 import type { Recovering } from "../../../../protocols/reliable-link/Recoverable.js"
 import type { Reliable } from "../../../../protocols/reliable-link/ReliableLink.js"
 
-const node = Schema.typeSchema(Schema.String.pipe(Schema.filter((id): id is NodeId => isNodeId(id))))
-const count = Schema.NonNegativeInt
+const node = Schema.toType(Schema.String.pipe(Schema.refine((id): id is NodeId => isNodeId(id))))
+const count = Schema.Natural
 /** From any lifetime of the node. */
-const requestId = Schema.typeSchema(count.pipe(Schema.filter((id): id is RequestId => id <= Number.MAX_SAFE_INTEGER)))
-const nodes = Schema.ReadonlySetFromSelf(node)
-const byNode = <A>(value: Schema.Schema<A>) => Schema.ReadonlyMapFromSelf({ key: node, value })
+const requestId = Schema.toType(count.pipe(Schema.refine((id): id is RequestId => id <= Number.MAX_SAFE_INTEGER)))
+const nodes = Schema.ReadonlySet(node).annotate({ identifier: "ReadonlySetFromSelf" })
+const byNode = <A>(value: Schema.Codec<A>) =>
+  Schema.ReadonlyMap(node, value).annotate({ identifier: "ReadonlyMapFromSelf" })
 
 const seat = {
   self: Schema.Struct({ id: node, nodes: Schema.Array(node) }),
-  door: Schema.Union(
+  door: Schema.Union([
     Schema.TaggedStruct("Outside", {}),
     Schema.TaggedStruct("Waiting", { client: requestId }),
     Schema.TaggedStruct("Inside", { token: count })
-  )
+  ])
 }
 
 /** The Schemas of an algorithm's messages and states. */
 export interface Schemas<S extends Seat, M> {
-  readonly message: Schema.Schema<M>
-  readonly state: Schema.Schema<S>
+  readonly message: Schema.Codec<M>
+  readonly state: Schema.Codec<S>
 }
 
 const timed = <const Tags extends ReadonlyArray<string>>(...tags: Tags) =>
-  Schema.Struct({ _tag: Schema.Literal(...tags), clock: count })
+  Schema.Struct({ _tag: Schema.Literals(tags), clock: count })
 
 export const lamport: Schemas<Lamport.State, Lamport.Message> = {
   message: timed("Request", "Ack", "Release"),
@@ -73,10 +74,10 @@ export const maekawa: Schemas<Maekawa.State, Maekawa.Message> = {
 const token = Schema.Struct({ entries: count, served: byNode(count), queue: Schema.Array(node) })
 
 export const suzukiKasami: Schemas<SuzukiKasami.State, SuzukiKasami.Message> = {
-  message: Schema.Union(
+  message: Schema.Union([
     Schema.TaggedStruct("Request", { number: count }),
     Schema.TaggedStruct("Token", { token })
-  ),
+  ]),
   state: Schema.Struct({ ...seat, requested: byNode(count), token: Schema.UndefinedOr(token) })
 }
 
@@ -93,10 +94,10 @@ export const codecsOf = <S extends Seat, M>(
     expected: byNode(count)
   })
   return {
-    message: fromSchema(Schema.Union(
+    message: fromSchema(Schema.Union([
       Schema.TaggedStruct("Data", { number: count, payload: message }),
       Schema.TaggedStruct("Ack", { next: count })
-    )),
+    ])),
     record: fromSchema(linked),
     durable: fromSchema(Schema.UndefinedOr(linked))
   }

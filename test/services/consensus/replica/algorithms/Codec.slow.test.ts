@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import * as FastCheck from "effect/FastCheck"
+import * as FastCheck from "fast-check"
 import * as Canonical from "synod/core/Canonical"
 import { Log } from "synod/core/Log"
 import * as NodeId from "synod/core/NodeId"

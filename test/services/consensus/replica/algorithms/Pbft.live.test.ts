@@ -110,12 +110,12 @@ const story = <E, R>(kind: "Ed25519" | "Hmac", groundsOf: Effect.Effect<Record<N
 
 describe("KeyValue over PBFT", () => {
   // every message is signed and verified, which is slow on a busy machine
-  it.scoped(
+  it.effect(
     "a linearizable history through a crash and a partition: memory, Ed25519",
     () => going(story("Ed25519", memory, 60), 25)
   )
 
-  it.scopedLive("a linearizable history over TCP, HMAC", () => quiet(story("Hmac", overTcp, 8)))
+  it.live("a linearizable history over TCP, HMAC", () => quiet(story("Hmac", overTcp, 8)))
 
   it("fewer than 3f + 1 nodes, and a missing key, are refused immediately", () => {
     const options = { node: "a", nodes: names, authentication: authentication("Ed25519", "a") }

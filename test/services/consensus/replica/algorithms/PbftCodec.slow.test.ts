@@ -1,6 +1,6 @@
 /** The codecs for the messages and records of PBFT. */
 import { describe, expect, it } from "@effect/vitest"
-import * as f from "effect/FastCheck"
+import * as f from "fast-check"
 import * as Canonical from "synod/core/Canonical"
 import * as NodeIds from "synod/core/NodeId"
 import { requestId } from "synod/core/Protocol"

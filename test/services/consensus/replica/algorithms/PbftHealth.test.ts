@@ -15,7 +15,7 @@ const nodes = ["a", "b", "c", "d", "e", "f", "g"]
 const keys = Object.fromEntries(nodes.map((name) => [name, Pbft.generateKeys()]))
 const publicKeys = Object.fromEntries(nodes.map((name) => [name, keys[name]!.publicKey]))
 
-it.scoped("a member of PBFT names a leader only while it reaches a quorum, which is more than a majority", () =>
+it.effect("a member of PBFT names a leader only while it reaches a quorum, which is more than a majority", () =>
   going(Effect.gen(function*() {
     const ground = yield* Layer.build(Layer.merge(Network.layerMemory(), Storage.layerMemory))
     const start = (node: string) =>
@@ -45,7 +45,7 @@ it.scoped("a member of PBFT names a leader only while it reaches a quorum, which
     yield* start("c")
     yield* start("d")
     const fifth = yield* Scope.make()
-    yield* Scope.extend(start("e"), fifth)
+    yield* Scope.provide(start("e"), fifth)
     yield* Effect.sleep("1 second")
     const five = yield* replica.status
     expect([five.leader, five.problem]).toEqual(["a", undefined])

@@ -2,6 +2,7 @@
 import { Clock, Effect, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod"
 import { expect } from "vitest"
+import * as OldEffect from "../../../../old/Effect.js"
 import { foundations, storyOn } from "../upgrade/mixedClusters.js"
 
 const [story, { members }] = [storyOn("PBFT"), foundations.PBFT]
@@ -38,9 +39,9 @@ const replacePrimary = (nodes) =>
 story("a cluster whose commands take longer than its patience keeps one primary, and recovers", function*(nodes) {
   yield* nodes.startAll(() => counter)
   nodes.link.delay = () => 700
-  yield* Effect.repeatN(call(nodes), 4)
+  yield* Effect.repeat(call(nodes), { times: 4 })
   const view = yield* viewOf(nodes)
-  yield* Effect.repeatN(call(nodes), 10)
+  yield* Effect.repeat(call(nodes), { times: 10 })
   expect([view > 0, yield* viewOf(nodes)]).toEqual([true, view])
   nodes.link.delay = () => 0
   yield* Effect.sleep(60_000)
@@ -62,7 +63,7 @@ const bytesIn = ({ message }) => {
 const throughputOf = (nodes, command, millisOf) =>
   Effect.gen(function*() {
     yield* nodes.startAll(() => counter)
-    const [clock, freeAt] = [yield* Effect.clock, {}]
+    const [clock, freeAt] = [yield* OldEffect.clock, {}]
     nodes.link.delay = (from, to, message) => {
       const now = clock.unsafeCurrentTimeMillis()
       return (freeAt[from + to] = Math.max(freeAt[from + to] ?? 0, now) + millisOf(message)) - now
@@ -70,7 +71,7 @@ const throughputOf = (nodes, command, millisOf) =>
     let done = 0
     for (const node of members) {
       const call = Effect.map(nodes.at(node).propose(command, { timeout: 120_000 }), () => done++)
-      yield* Effect.fork(Effect.forever(Effect.delay(call, 300)))
+      yield* Effect.forkChild(Effect.forever(Effect.delay(call, 300)))
     }
     const before = yield* Effect.delay(Effect.sync(() => done), 40_000)
     return yield* Effect.delay(Effect.sync(() => done - before), 20_000)
@@ -88,7 +89,7 @@ story("repetitions of large commands do not fill links that carry 100 kB a secon
 story("a member that is behind catches up over slow links, which lose messages", function*(nodes) {
   yield* nodes.startAll(() => counter)
   nodes.link.delay = (from, to) => from === "d" || to === "d" ? Infinity : 0
-  yield* Effect.repeatN(nodes.at("b").propose("one"), 19)
+  yield* Effect.repeat(nodes.at("b").propose("one"), { times: 19 })
   let sent = 0
   nodes.link.delay = (from, to) => from === "c" || to === "c" || ++sent % 7 === 0 ? Infinity : 200
   expect(yield* nodes.at("d").propose("one", { timeout: 60_000 })).toBe(25)

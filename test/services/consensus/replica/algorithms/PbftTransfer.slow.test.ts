@@ -61,7 +61,7 @@ const sources: ReadonlyArray<readonly [string, typeof truth]> = [
 describe.each([["in pages", 2_000], ["as a whole", 1_000_000]])(
   "a replica that receives a state %s",
   (_, pagedImageBytes) => {
-    it.scoped.each(
+    it.effect.each(
       sources.filter(([, first]) => isSoak || (pagedImageBytes < 10_000 ? first !== truth : first === lie))
     )(
       "has the state of the others: %s",
@@ -91,7 +91,7 @@ describe.each([["in pages", 2_000], ["as a whole", 1_000_000]])(
             const a = yield* start("a")
             yield* start("b", first) // the lying replica is asked first
             yield* start("c")
-            yield* Scope.extend(start("d"), scope)
+            yield* Scope.provide(start("d"), scope)
             for (let key = 0; key < 10; key++) yield* a.propose({ key, value: `early ${key}` })
             yield* Scope.close(scope, Exit.void)
             for (let key = 0; key < 60; key++) yield* a.propose({ key, value: `${key} `.repeat(50) })
@@ -103,7 +103,7 @@ describe.each([["in pages", 2_000], ["as a whole", 1_000_000]])(
           25
         ).pipe(
           Effect.provide(
-            Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => void lines.push(String(message))))
+            Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
           )
         )
       }

@@ -3,6 +3,7 @@ import { Duration, Effect, Fiber, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod"
 import { Shared } from "synod/node/internal/Incarnation"
 import { expect, vi } from "vitest"
+import * as OldEffect from "../../../../old/Effect.js"
 import { foundations, storyOn } from "../upgrade/mixedClusters.js"
 
 const texts = ReplicatedStateMachine.machine("texts", {
@@ -15,7 +16,7 @@ const texts = ReplicatedStateMachine.machine("texts", {
 
 const echoes = ReplicatedStateMachine.machine("echoes", {
   command: Schema.String,
-  result: Schema.Uint8ArrayFromSelf,
+  result: Schema.Uint8Array,
   state: Schema.Void,
   initial: undefined,
   apply: (_, size) => [undefined, new Uint8Array(Number(size) || 0)]
@@ -40,15 +41,15 @@ const cases = Object.entries({
 for (const [foundation, what, bytes] of cases) {
   storyOn(foundation)(`a member gets ${what} over links that carry 50 kB a second`, function*(nodes) {
     yield* nodes.startAll(() => texts)
-    const [{ leader }, clock, freeAt] = [yield* nodes.at("a").status, yield* Effect.clock, {}]
+    const [{ leader }, clock, freeAt] = [yield* nodes.at("a").status, yield* OldEffect.clock, {}]
     const slow = foundations[foundation].members.findLast((node) => node !== leader)
     nodes.link.delay = (from, to) => from === slow || to === slow ? Infinity : 0
     for (let i = 0; i < 40; i++) yield* nodes.at(leader).propose(i < 6 ? String(i).repeat(bytes / 6) : "small")
     // after a long log and a clean stop, the others no longer have the first entries
     for (let i = 0; i < (what === "a snapshot" ? 50 : 0); i++) yield* nodes.at(leader).propose("-".repeat(50_000))
-    yield* Effect.repeatN(nodes.at(leader).propose("-"), what === "a snapshot" ? 79 : 0)
+    yield* Effect.repeat(nodes.at(leader).propose("-"), { times: what === "a snapshot" ? 79 : 0 })
     for (const node of what === "a snapshot" ? foundations[foundation].members.filter((one) => one !== slow) : []) {
-      yield* Effect.zipRight(nodes.restart(node, texts), Effect.sleep(2_000))
+      yield* Effect.andThen(nodes.restart(node, texts), Effect.sleep(2_000))
     }
     nodes.link.delay = (from, to, message) => {
       if (to !== slow) return 0
@@ -62,7 +63,7 @@ for (const [foundation, what, bytes] of cases) {
 
 /** Gives all links a rate in kB a second. Each message takes at least a millisecond, which keeps their order. */
 const slowDown = (nodes, rate) =>
-  Effect.map(Effect.clock, (clock) => {
+  Effect.map(OldEffect.clock, (clock) => {
     const [freeAt, sent] = [{}, { bytes: 0 }]
     nodes.link.delay = (from, to, message) => {
       const [now, bytes] = [clock.unsafeCurrentTimeMillis(), bytesIn(message)]
@@ -78,10 +79,10 @@ const statusAt = (nodes, node) => Effect.suspend(() => nodes.at(node).status)
 const failover = (nodes) =>
   Effect.gen(function*() {
     const { leader } = yield* statusAt(nodes, "a")
-    const killing = yield* Effect.fork(nodes.kill(leader))
+    const killing = yield* Effect.forkChild(nodes.kill(leader))
     yield* Effect.sleep(1)
     const [time] = yield* Effect.timed(nodes.at(leader === "a" ? "b" : "a").propose("-", { timeout: 100_000 }))
-    yield* Effect.zipRight(Fiber.join(killing), nodes.start(leader, texts))
+    yield* Effect.andThen(Fiber.join(killing), nodes.start(leader, texts))
     return Duration.toMillis(time)
   })
 
@@ -103,9 +104,9 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
         yield* Effect.all([nodes.startAll(() => texts), ...down.map(nodes.kill)])
         const sent = yield* slowDown(nodes, rate)
         const round = Effect.all([proposeAll(nodes, "a", count, bytes), Effect.sleep(2_000), statusAt(nodes, "a")])
-        yield* Effect.repeatN(round, 1)
+        yield* Effect.repeat(round, { times: 1 })
         const [{ term }, before] = [yield* statusAt(nodes, "a"), sent.bytes]
-        expect((yield* Effect.repeatN(round, 1))[2].term).toBe(term)
+        expect((yield* Effect.repeat(round, { times: 1 }))[2].term).toBe(term)
         // in each of the two rounds, a command goes once to the leader and once to each follower, and the last ones may be repeated
         expect(sent.bytes - before).toBeLessThan(2 * 4 * count * bytes)
       })
@@ -123,14 +124,14 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
     yield* nodes.startAll(() => texts)
     const [other] = yield* Effect.forEach(["a", "b", "c"], (node) => nodes.add(node, echoes))
     yield* Effect.all([other.propose(""), nodes.kill("c"), slowDown(nodes, 100)])
-    const round = Effect.zipRight(proposeAll(nodes, "a", 1, 150_000), Effect.delay(other.status, 1_000))
-    const { term } = yield* Effect.repeatN(round, 2)
-    expect((yield* Effect.repeatN(round, 1)).term).toBe(term)
+    const round = Effect.andThen(proposeAll(nodes, "a", 1, 150_000), Effect.delay(other.status, 1_000))
+    const { term } = yield* Effect.repeat(round, { times: 2 })
+    expect((yield* Effect.repeat(round, { times: 1 })).term).toBe(term)
   })
 
   story("the election timeout returns to its setting when the links are fast again", function*(nodes) {
     yield* Effect.all([nodes.startAll(() => texts), slowDown(nodes, 100)])
-    yield* Effect.repeatN(proposeAll(nodes, "a", 1, 300_000), 2)
+    yield* Effect.repeat(proposeAll(nodes, "a", 1, 300_000), { times: 2 })
     nodes.link.delay = () => 0
     yield* Effect.sleep(100_000)
     expect(yield* failover(nodes)).toBeLessThan(1_500)
@@ -147,7 +148,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
 
   for (const fate of ["lost", "delivered later"]) {
     story(`short partitions of leaders, whose messages are ${fate}, do not lengthen the timeout`, function*(nodes) {
-      const [clock, cut, lastAt] = [yield* Effect.clock, { node: "", until: 0 }, {}]
+      const [clock, cut, lastAt] = [yield* OldEffect.clock, { node: "", until: 0 }, {}]
       yield* nodes.startAll(() => texts)
       nodes.link.delay = (from, to) => {
         const now = clock.unsafeCurrentTimeMillis()
@@ -158,7 +159,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       const call = (node) =>
         Effect.suspend(() => nodes.at(node).propose("-".repeat(5_000), { timeout: fate === "lost" ? 5_000 : 1_000 }))
       for (const node of ["a", "b", "c"]) {
-        yield* Effect.fork(Effect.forever(Effect.delay(Effect.ignore(call(node)), 250)))
+        yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.ignore(call(node)), 250)))
       }
       for (let i = 0; i < 4; i++) {
         const { leader } = yield* Effect.delay(statusAt(nodes, "a"), 2_000)
@@ -183,9 +184,9 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   story("two members keep a leader for large results", function*(nodes) {
     yield* Effect.all([nodes.startAll(() => echoes), nodes.kill("c"), slowDown(nodes, 100)])
     const calls = Effect.forEach(["a", "b"], (node) => nodes.at(node).propose("150000", { timeout: 60_000 }))
-    const round = Effect.zipRight(calls, Effect.delay(statusAt(nodes, "a"), 1_000))
-    const { term } = yield* Effect.repeatN(round, 4)
-    expect((yield* Effect.repeatN(round, 1)).term).toBe(term)
+    const round = Effect.andThen(calls, Effect.delay(statusAt(nodes, "a"), 1_000))
+    const { term } = yield* Effect.repeat(round, { times: 4 })
+    expect((yield* Effect.repeat(round, { times: 1 })).term).toBe(term)
   })
 
   story("a follower that gets no entries repeats a large command that was lost", function*(nodes) {
@@ -200,13 +201,13 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   })
 
   story("a leader appends a large command once, although its followers are slow to store it", function*(nodes) {
-    yield* Effect.zipRight(nodes.startAll(() => texts), digestsOfStart)
+    yield* Effect.andThen(nodes.startAll(() => texts), digestsOfStart)
     const { commitIndex, leader } = yield* statusAt(nodes, "a")
-    const clock = yield* Effect.clock
+    const clock = yield* OldEffect.clock
     const until = clock.unsafeCurrentTimeMillis() + 3_000
     const isHeld = ({ match }) => match > commitIndex && clock.unsafeCurrentTimeMillis() < until
     nodes.link.delay = (_, __, message) => isHeld(message) ? Infinity : 0
-    yield* Effect.zipRight(nodes.at(leader).propose("-".repeat(10_000)), Effect.sleep(500))
+    yield* Effect.andThen(nodes.at(leader).propose("-".repeat(10_000)), Effect.sleep(500))
     expect((yield* statusAt(nodes, "a")).commitIndex).toBe(commitIndex + 1)
   })
 
@@ -222,12 +223,12 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
 
 storyOn("Raft")("requests that were lost on their way to the leader do not stay in the node", function*(nodes) {
   const reply = vi.spyOn(Shared.prototype, "answer")
-  yield* Effect.zipRight(nodes.startAll(() => texts), digestsOfStart)
+  yield* Effect.andThen(nodes.startAll(() => texts), digestsOfStart)
   const follower = (yield* statusAt(nodes, "a")).leader === "a" ? "b" : "a"
   nodes.link.delay = (_, __, message) => message._tag === "Forward" ? Infinity : 0
-  yield* Effect.repeatN(Effect.flip(nodes.at(follower).propose("-", { timeout: 1_000 })), 3)
+  yield* Effect.repeat(Effect.flip(nodes.at(follower).propose("-", { timeout: 1_000 })), { times: 3 })
   nodes.link.delay = () => 0
-  yield* Effect.repeatN(Effect.delay(nodes.at(follower).propose("-"), 125_000), 1)
+  yield* Effect.repeat(Effect.delay(nodes.at(follower).propose("-"), 125_000), { times: 1 })
   const waiting = [...new Set(reply.mock.contexts)].map(({ questions }) => questions.size)
   reply.mockRestore()
   expect(waiting).toEqual([0, 0, 0])
@@ -237,7 +238,7 @@ storyOn("Raft")("the mark in an old answer to a heartbeat confirms no later read
   yield* nodes.startAll(() => texts)
   const { leader } = yield* statusAt(nodes, "a")
   nodes.link.delay = (from) => from === leader ? 0 : 100
-  yield* Effect.zipRight(nodes.at(leader).propose("-".repeat(20_000)), Effect.sleep(200))
+  yield* Effect.andThen(nodes.at(leader).propose("-".repeat(20_000)), Effect.sleep(200))
   nodes.link.delay = () => Infinity // some answers are still on their way
   expect(yield* Effect.flip(nodes.at(leader).read(() => 0, { timeout: 150 }))).toMatchObject({ _tag: "Unavailable" })
 })
@@ -246,7 +247,7 @@ storyOn("Raft")("a leader with a quorum does not extend its timeout for a member
   yield* nodes.startAll(() => texts)
   const { leader } = yield* statusAt(nodes, "a")
   nodes.link.delay = (_, to) => to === (leader === "c" ? "b" : "c") ? Infinity : 0
-  yield* Effect.zipRight(nodes.at(leader).propose("-".repeat(100_000)), Effect.sleep(5_000))
+  yield* Effect.andThen(nodes.at(leader).propose("-".repeat(100_000)), Effect.sleep(5_000))
   nodes.link.delay = () => 0
   yield* Effect.sleep(1_000)
   nodes.link.delay = () => Infinity

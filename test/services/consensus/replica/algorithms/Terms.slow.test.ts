@@ -19,7 +19,7 @@ it("law: no two nodes of Multi-Paxos stand or lead in one term, although all sta
     )
     const nodes = ["a", "b", "c", "d", "e"]
     const layerOf = (node: string) =>
-      Layer.scopedDiscard(Effect.forkScoped(follow)).pipe(
+      Layer.effectDiscard(Effect.forkScoped(follow)).pipe(
         Layer.provide(KeyValue.layer),
         Layer.provide(MultiPaxos.layer({ node, nodes, beatInterval: 50 }))
       )

@@ -48,13 +48,13 @@ export const toleratesOneLiar = (attack: typeof attacks[number]) =>
     const honest = nodes.filter((node) => node !== liar)
     if (choice.below(2, "late") === 1) yield* append(liar, "first")
     const liars = attack === "twin" ? [liar, yield* liar.twin()] : yield* Effect.as(liar.lie(attack), [liar])
-    for (const [i, node] of liars.entries()) yield* Effect.fork(Effect.ignore(append(node, `liar ${i}`)))
+    for (const [i, node] of liars.entries()) yield* Effect.forkChild(Effect.ignore(append(node, `liar ${i}`)))
 
     const client = (node: Node) =>
       Effect.forEach([1, 2, 3], (n) => {
         const command = `${node.name} ${n}`
         const pause = Effect.sleep(choice.below(200, "pause"))
-        return Effect.map(Effect.zipRight(pause, append(node, command)), (position) => ({ command, position }))
+        return Effect.map(Effect.andThen(pause, append(node, command)), (position) => ({ command, position }))
       })
     const answers = (yield* Effect.forEach(honest, client, { concurrency: "unbounded" })).flat()
 

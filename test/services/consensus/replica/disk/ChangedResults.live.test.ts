@@ -1,6 +1,6 @@
 /** On disk, an invalid result undoes its command. So two releases with other valid results must not execute one command. */
 import { expect, it } from "@effect/vitest"
-import { Context, Effect, ExecutionStrategy, Exit, Layer, Schema, Scope } from "effect"
+import { Context, Effect, Exit, Layer, Schema, Scope } from "effect"
 import { rmSync } from "node:fs"
 import { Network, Raft, ReplicatedStateMachine, Storage } from "synod"
 import * as DiskMap from "synod/services/consensus/DiskMap"
@@ -24,7 +24,7 @@ const adding = (result, version = 1) => ({
 const [whole, fractional] = [adding(Schema.Int), adding(Schema.Number)]
 
 const story = (name, nodes, body) =>
-  it.scopedLive(name, () =>
+  it.live(name, () =>
     quiet(Effect.gen(function*() {
       const [folder, scope, scopes] = [yield* temporary, yield* Effect.scope, new Map()]
       const network = Layer.succeedContext(yield* Layer.build(Network.layerMemory({ serialise: true })))
@@ -33,12 +33,12 @@ const story = (name, nodes, body) =>
         Effect.gen(function*() {
           if (scopes.has(node)) yield* Scope.close(scopes.get(node), Exit.void)
           if (isBlank) rmSync(`${folder}/${node}`, { recursive: true })
-          scopes.set(node, yield* Scope.fork(scope, ExecutionStrategy.sequential))
+          scopes.set(node, yield* Scope.fork(scope, "sequential"))
           const ground = [Storage.layerFile({ directory: `${folder}/${node}` }), network]
           return yield* Layer.build(Layer.provide(Raft.layer({ node, nodes, timeout: "1 minute" }), ground)).pipe(
             Effect.map((built) => Context.get(built, ReplicatedStateMachine.Consensus)),
             Effect.flatMap((consensus) => DiskState.replicate(consensus, "account", release)),
-            Scope.extend(scopes.get(node))
+            Scope.provide(scopes.get(node))
           )
         })
       yield* Effect.gen(() => body(start))

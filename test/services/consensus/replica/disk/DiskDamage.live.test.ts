@@ -1,7 +1,7 @@
 /** A damaged map on disk is noticed, and never gives a wrong answer or a copy. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { open } from "lmdb"
 import { Buffer } from "node:buffer"
 import * as fs from "node:fs"
@@ -20,8 +20,7 @@ const fileOf = (folder: string) => `${folder}/data.mdb`
 const using = <A, E>(folder: string, use: (state: State) => Effect.Effect<A, E>) =>
   quiet(Effect.scoped(Effect.flatMap(DiskMap.engine.open(folder), use)))
 
-const commit = (state: State, change: () => void) =>
-  Effect.zipRight(Effect.sync(() => state.write(change)), state.flush)
+const commit = (state: State, change: () => void) => Effect.andThen(Effect.sync(() => state.write(change)), state.flush)
 
 const rows = Array.from(
   { length: 200 },
@@ -71,22 +70,22 @@ const damages: Record<string, (bytes: Buffer, below: (n: number) => number) => B
 }
 
 describe("law: a map that opens has the right content, and accepts writes", () => {
-  it.scopedLive.each(Object.keys(damages))("after %s", (kind) =>
+  it.live.each(Object.keys(damages))("after %s", (kind) =>
     Effect.gen(function*() {
       const folder = yield* temporary
       // a damaged head may lose the last commit, as a crash does, so that one changes nothing
-      yield* using(folder, (state) => Effect.repeatN(fill(state), 1))
+      yield* using(folder, (state) => Effect.repeat(fill(state), { times: 1 }))
       const whole = fs.readFileSync(fileOf(folder))
       const choice = Choice.random(kind.length)
       let refused = 0
       for (let i = 0; i < (kind === "a flipped bit" ? 100 : 20); i++) {
         fs.writeFileSync(fileOf(folder), damages[kind]!(Buffer.from(whole), (n) => choice.below(n, "damage")))
-        const outcome = yield* Effect.either(using(folder, (state) => {
+        const outcome = yield* Effect.result(using(folder, (state) => {
           for (const [read, expected] of reads) assert.deepEqual(read(state), expected, `damage ${i}`)
           return commit(state, () => state.data.set("account 150", "changed"))
         }))
-        if (Either.isRight(outcome)) continue
-        assert.instanceOf(outcome.left, StorageCorrupt, `damage ${i}`)
+        if (Result.isSuccess(outcome)) continue
+        assert.instanceOf(outcome.failure, StorageCorrupt, `damage ${i}`)
         refused++
       }
       assert.isAbove(refused, 0)
@@ -101,7 +100,7 @@ describe("damage in an open map", () => {
     ["a note", "result=4711", "result=4712"]
   ] as const
 
-  it.scopedLive.each(cases)(
+  it.live.each(cases)(
     "law: each read is right or throws, and no copy ends: %s",
     ([, from, to]) =>
       Effect.gen(function*() {
@@ -113,10 +112,10 @@ describe("damage in an open map", () => {
               const reported: Array<unknown> = []
               state.onDamage!((damage) => reported.push(damage))
               overwrite(folder, from, to)
-              const outcome = Either.try(() => read(state))
-              if (Either.isRight(outcome)) return assert.deepEqual(outcome.right, expected)
-              assert.instanceOf(outcome.left, StorageCorrupt)
-              assert.deepEqual(reported, [outcome.left])
+              const outcome = Result.try(() => read(state))
+              if (Result.isSuccess(outcome)) return assert.deepEqual(outcome.success, expected)
+              assert.instanceOf(outcome.failure, StorageCorrupt)
+              assert.deepEqual(reported, [outcome.failure])
               assert.throws(() => state.data.get("account 100"), StorageCorrupt)
               thrown++
             }))
@@ -125,16 +124,16 @@ describe("damage in an open map", () => {
       })
   )
 
-  it.scopedLive("fails a command that catches the error of its read", () =>
+  it.live("fails a command that catches the error of its read", () =>
     Effect.flatMap(temporary, (folder) =>
       using(folder, (state) =>
         Effect.map(fill(state), () => {
           overwrite(folder, "balance=1070", "balance=9070")
-          assert.throws(() => state.write(() => Either.try(() => state.data.get("account 170"))), StorageCorrupt)
+          assert.throws(() => state.write(() => Result.try(() => state.data.get("account 170"))), StorageCorrupt)
         }))))
 })
 
-it.scopedLive("law: the digest depends on the data alone, whether they are on disk or not", () =>
+it.live("law: the digest depends on the data alone, whether they are on disk or not", () =>
   Effect.flatMap(temporary, (folder) =>
     using(folder, (state) =>
       Effect.gen(function*() {
@@ -171,7 +170,7 @@ const asEarlierRelease = (folder: string, changes: ReadonlyArray<readonly [strin
     return found
   })
 
-it.scopedLive("a map of release 0.2.0 gets checksums, also after a return to that release", () =>
+it.live("a map of release 0.2.0 gets checksums, also after a return to that release", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
     yield* asEarlierRelease(folder, rows.slice(0, 100), 1)

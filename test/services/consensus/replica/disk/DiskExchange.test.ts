@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import * as NodeId from "synod/core/NodeId"
 import { DiskExchange } from "synod/services/consensus/internal/replica/disk/exchange"
 import type { PieceWanted } from "synod/services/consensus/internal/replica/disk/messages"
@@ -23,7 +23,9 @@ it.effect("a newcomer requests one piece ahead of the one that it writes, and re
         if (!isLost) sender.received(newcomer, wanted)
       }
     })
-    const copy = yield* Effect.fork(receiver.fetch(member, 3, ([n]) => Effect.sync(() => events.push(`write ${n}`))))
+    const copy = yield* Effect.forkChild(
+      receiver.fetch(member, 3, ([n]) => Effect.sync(() => events.push(`write ${n}`)))
+    )
     yield* TestClock.adjust("2 seconds")
     yield* Fiber.join(copy)
     sender.forget()

@@ -5,9 +5,9 @@
 import { expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import { spawnSync } from "node:child_process"
 import * as fs from "node:fs"
 import * as os from "node:os"
@@ -35,13 +35,13 @@ const start = (directory: string) =>
 const fill = (store: KeyValue.KeyValueService) =>
   Effect.gen(function*() {
     for (let count = 0; count < 2_000; count++) {
-      const answer = yield* Effect.either(store.put(`key ${count}`, `${count}`.padEnd(20_000)))
-      if (Either.isLeft(answer)) return { count, error: answer.left }
+      const answer = yield* Effect.result(store.put(`key ${count}`, `${count}`.padEnd(20_000)))
+      if (Result.isFailure(answer)) return { count, error: answer.failure }
     }
-    return yield* Effect.dieMessage("the disk has room for everything")
+    return yield* Effect.die(new Error("the disk has room for everything"))
   })
 
-it.scopedLive.skipIf(process.getuid?.() !== 0)("a full disk", (context) =>
+it.live.skipIf(process.getuid?.() !== 0)("a full disk", (context) =>
   quiet(Effect.gen(function*() {
     const folder = fs.mkdtempSync(path.join(os.tmpdir(), "synod-full-"))
     if (!mount("-o", "size=8m", "tmpfs", folder)) {

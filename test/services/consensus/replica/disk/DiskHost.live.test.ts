@@ -3,6 +3,7 @@ import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Scope from "effect/Scope"
 import * as fs from "node:fs"
 import * as os from "node:os"
@@ -24,7 +25,7 @@ const temporary = Effect.acquireRelease(
 const giveUpCopy = <T>(host: DiskHost<T>) =>
   Effect.gen(function*() {
     const steps = host.receive(host.initial, NodeId.make("b"), 1)
-    const copying = yield* Effect.fork(steps.next().value as Effect.Effect<void, unknown>)
+    const copying = yield* Effect.forkChild(steps.next().value as Effect.Effect<void, unknown>)
     yield* Effect.raceFirst(
       Effect.repeat(Effect.sleep(1), { until: () => host.progress() !== undefined }),
       Fiber.join(copying)
@@ -33,19 +34,19 @@ const giveUpCopy = <T>(host: DiskHost<T>) =>
     steps.return(undefined as never)
   })
 
-it.scopedLive("a lifetime ends only when its deletions have ended", () =>
+it.live("a lifetime ends only when its deletions have ended", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
-    const [began, mayEnd] = [yield* Effect.makeLatch(), yield* Effect.makeLatch()]
+    const [began, mayEnd] = [yield* Latch.make(), yield* Latch.make()]
     const { engine } = DiskMap
-    const slowClose = Effect.addFinalizer(() => Effect.zipRight(began.open, mayEnd.await))
+    const slowClose = Effect.addFinalizer(() => Effect.andThen(began.open, mayEnd.await))
     const host = new DiskHost({
       ...engine,
       open: (directory: string) =>
         Effect.tap(engine.open(directory), path.basename(directory) === "1" ? slowClose : Effect.void)
     })
     const lifetime = yield* Scope.make()
-    yield* Scope.extend(host.open({ folder, recovered: { incarnation: 1 } } as Journal, "a"), lifetime)
+    yield* Scope.provide(host.open({ folder, recovered: { incarnation: 1 } } as Journal, "a"), lifetime)
     yield* giveUpCopy(host)
     yield* began.await
     yield* Scope.addFinalizer(lifetime, mayEnd.open)
@@ -53,12 +54,12 @@ it.scopedLive("a lifetime ends only when its deletions have ended", () =>
     expect(fs.readdirSync(`${folder}/state`)).toEqual(["0"])
   }))
 
-it.scopedLive("a copy that is given up while its state is being opened leaves no folder", () =>
+it.live("a copy that is given up while its state is being opened leaves no folder", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
-    const began = yield* Effect.makeLatch()
+    const began = yield* Latch.make()
     const { engine } = DiskMap
-    const slowOpening = Effect.zipRight(began.open, Effect.sleep(20))
+    const slowOpening = Effect.andThen(began.open, Effect.sleep(20))
     const host = new DiskHost({
       ...engine,
       open: (directory: string) =>
@@ -66,7 +67,7 @@ it.scopedLive("a copy that is given up while its state is being opened leaves no
     })
     yield* host.open({ folder, recovered: { incarnation: 1 } } as Journal, "a")
     const steps = host.receive(host.initial, NodeId.make("b"), 1)
-    const copying = yield* Effect.fork(steps.next().value as Effect.Effect<void, unknown>)
+    const copying = yield* Effect.forkChild(steps.next().value as Effect.Effect<void, unknown>)
     yield* began.await
     yield* Fiber.interrupt(copying)
     steps.return(undefined as never)
@@ -75,7 +76,7 @@ it.scopedLive("a copy that is given up while its state is being opened leaves no
     expect(yield* states).toEqual(["0"])
   }))
 
-it.scopedLive("a copy that starts again does not use the folder that is being deleted", () =>
+it.live("a copy that starts again does not use the folder that is being deleted", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
     const opened: Array<string> = []
@@ -91,7 +92,7 @@ it.scopedLive("a copy that starts again does not use the folder that is being de
     yield* Effect.repeat(Effect.sleep(1), { until: () => fs.readdirSync(`${folder}/state`).length === 1 })
   }))
 
-it.scopedLive("a member that replaces its state tells those that copy it that the copy has ended", () =>
+it.live("a member that replaces its state tells those that copy it that the copy has ended", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
     const host = new DiskHost(DiskMap.engine)
@@ -107,7 +108,7 @@ it.scopedLive("a member that replaces its state tells those that copy it that th
     expect(sent.map(({ bytes, isEnd }) => [bytes !== undefined, isEnd])).toEqual([[true, false], [false, false]])
   }))
 
-it.scopedLive("an installed copy stays, although a node under repair still shows its lost state", () =>
+it.live("an installed copy stays, although a node under repair still shows its lost state", () =>
   Effect.gen(function*() {
     const [sender, receiver] = [new DiskHost(DiskMap.engine), new DiskHost(DiskMap.engine)]
     const [a, b] = [NodeId.make("a"), NodeId.make("b")]
@@ -132,7 +133,7 @@ it.scopedLive("an installed copy stays, although a node under repair still shows
     expect(fs.readdirSync(`${folder}/state`)).toContain("1")
   }))
 
-it.scopedLive("a received state closes only after the parts of the node that use it", () =>
+it.live("a received state closes only after the parts of the node that use it", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
     const ends: Array<string> = []

@@ -1,6 +1,6 @@
 /** Members with states on disk: what a start keeps, who can join, and how their data are compared. */
 import { assert, describe, it } from "@effect/vitest"
-import * as Clock from "effect/Clock"
+import type * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -20,6 +20,8 @@ import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import { Consensus } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
+import * as OldClock from "../../../../old/Clock.js"
+import * as OldEffect from "../../../../old/Effect.js"
 import { inSoak } from "../../../../scale.js"
 import { temporary } from "../../../../storage/support.js"
 import type { Algorithm } from "../../../support.js"
@@ -48,7 +50,7 @@ const start = (directory: string, member: Member = {}) =>
     (context) =>
       DiskState.replicate(Context.get(context, Consensus), "texts", {
         engine: member.engine ?? DiskMap.engine,
-        command: Schema.Tuple(Schema.String, Schema.Int),
+        command: Schema.Tuple([Schema.String, Schema.Int]),
         result: Schema.Void,
         apply: (map, [key, length]) => map.set(key, `${member.marker ?? ""}text of ${key}`.padEnd(length))
       })
@@ -71,12 +73,12 @@ describe("law: no start deletes a state, or uses it with another journal than it
     "is missing": (other) => Effect.sync(() => fs.rmSync(`${other}/journal-texts/HEADER`)),
     "is older": () => Effect.void,
     "is a new one": (other) =>
-      Effect.zipRight(Effect.sync(() => fs.rmSync(other, { recursive: true })), write(other, "other")),
+      Effect.andThen(Effect.sync(() => fs.rmSync(other, { recursive: true })), write(other, "other")),
     "belongs to another cluster": (other) =>
-      Effect.zipRight(Effect.sync(() => fs.rmSync(other, { recursive: true })), write(other, "other", { cluster: "x" }))
+      Effect.andThen(Effect.sync(() => fs.rmSync(other, { recursive: true })), write(other, "other", { cluster: "x" }))
   }
 
-  it.scopedLive.each(Object.keys(journals))("the journal %s", (kind) =>
+  it.live.each(Object.keys(journals))("the journal %s", (kind) =>
     quiet(Effect.gen(function*() {
       const [own, other] = [yield* temporary, yield* temporary]
       yield* write(own, "first")
@@ -95,7 +97,7 @@ describe("law: no start deletes a state, or uses it with another journal than it
       }
     })))
 
-  it.scopedLive("nor the pages of a state in memory whose journal is missing", () =>
+  it.live("nor the pages of a state in memory whose journal is missing", () =>
     quiet(Effect.gen(function*() {
       const directory = yield* temporary
       const store = Layer.provide(KeyValue.layer, consensusOf(directory, { pagedImageBytes: 1_024 }))
@@ -129,7 +131,7 @@ describe("a new member of a cluster of one", () => {
 
   const all = (map: DiskMap.DiskMap) => [...map.entries()].map(([key, value]) => [key, value.length])
 
-  it.scopedLive.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPaxos.layer] as const)])(
+  it.live.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPaxos.layer] as const)])(
     "receives rows that are longer than a message, over %s",
     ([, algorithm]) =>
       quiet(Effect.gen(function*() {
@@ -138,7 +140,7 @@ describe("a new member of a cluster of one", () => {
       }))
   )
 
-  it.scopedLive("refuses a copy that lacks a piece, says why, and takes the next one", () =>
+  it.live("refuses a copy that lacks a piece, says why, and takes the next one", () =>
     quiet(Effect.gen(function*() {
       let isLosing = true
       const engine: typeof DiskMap.engine = {
@@ -157,19 +159,19 @@ describe("a new member of a cluster of one", () => {
 
 /** A clock that runs faster, because the members compare their data only every ten seconds. */
 const faster = (factor: number): Clock.Clock => {
-  const real = Effect.runSync(Effect.clock)
+  const real = Effect.runSync(OldEffect.clock)
   const nanos = () => real.unsafeCurrentTimeNanos() * BigInt(factor)
   return {
-    [Clock.ClockTypeId]: Clock.ClockTypeId,
+    [OldClock.ClockTypeId]: OldClock.ClockTypeId,
     unsafeCurrentTimeMillis: () => real.unsafeCurrentTimeMillis() * factor,
     currentTimeMillis: Effect.sync(() => real.unsafeCurrentTimeMillis() * factor),
     unsafeCurrentTimeNanos: nanos,
     currentTimeNanos: Effect.sync(nanos),
-    sleep: (duration) => real.sleep(Duration.unsafeDivide(duration, factor))
+    sleep: (duration) => real.sleep(Duration.divideUnsafe(duration, factor))
   }
 }
 
-it.scopedLive("a member whose data differ from those of the majority stops, while commands continue", () =>
+it.live("a member whose data differ from those of the majority stops, while commands continue", () =>
   quiet(Effect.gen(function*() {
     const [directory, network] = [yield* temporary, yield* Layer.build(Network.layerMemory())]
     const nodes = ["a", "b", "c"]
@@ -179,12 +181,12 @@ it.scopedLive("a member whose data differ from those of the majority stops, whil
       (node) => start(`${directory}/${node}`, { ...options, node, marker: node === "c" ? "other " : "" })
     )
     let count = 0
-    yield* until(Effect.zipRight(
+    yield* until(Effect.andThen(
       Effect.suspend(() => a!.propose([`k${count++}`, 0])),
       Effect.map(c!.status, ({ problem }) => problem?.startsWith("its state differs") === true)
     ))
     assert.strictEqual(yield* b!.read((map) => map.size), count)
-  })).pipe(Effect.withClock(faster(10))))
+  })).pipe(OldEffect.withClock(faster(10))))
 
 describe("a copy of rows that had no checksums", () => {
   /** Like release 0.2.0, it has no digest and writes no stamp after the position. */
@@ -209,7 +211,7 @@ describe("a copy of rows that had no checksums", () => {
     Effect.gen(function*() {
       const [directory, network] = [yield* temporary, yield* Layer.build(Network.layerMemory())]
       const times = { electionTimeout: 4_000, heartbeatInterval: 500, timeout: "10 minutes" } as const
-      const scopes = new Map<string, Scope.CloseableScope>()
+      const scopes = new Map<string, Scope.Closeable>()
       const stop = (node: string) => Effect.suspend(() => Scope.close(scopes.get(node)!, Exit.void))
       const run = (node: string, member: Member) =>
         Effect.gen(function*() {
@@ -217,7 +219,7 @@ describe("a copy of rows that had no checksums", () => {
           const scope = yield* Effect.acquireRelease(Scope.make(), (scope) => Scope.close(scope, Exit.void))
           scopes.set(node, scope)
           const options = { ...times, nodes: ["a", "b", "c"], network, snapshotEvery: 2, node, ...member }
-          return yield* Scope.extend(start(`${directory}/${node}`, options), scope)
+          return yield* Scope.provide(start(`${directory}/${node}`, options), scope)
         })
       yield* run("a", { engine: earlier })
       yield* run("c", { engine: earlier })
@@ -243,12 +245,12 @@ describe("a copy of rows that had no checksums", () => {
       return yield* upgrade(marker, copier)
     })
 
-  it.scopedLive.each([["an upgraded member", {}], ["a member of 0.2.0", { engine: earlier }]] as const)(
+  it.live.each([["an upgraded member", {}], ["a member of 0.2.0", { engine: earlier }]] as const)(
     "does not outvote the correct member, if %s has made it",
     ([, copier]) =>
       quiet(Effect.gen(function*() {
         const { a, c } = yield* upgrade("damaged ", copier)
-        yield* until(Effect.zipRight(
+        yield* until(Effect.andThen(
           a.propose(["later", 0]),
           Effect.map(
             c.status,
@@ -258,19 +260,19 @@ describe("a copy of rows that had no checksums", () => {
         const { divergence = "", role } = yield* c.status
         assert.notStrictEqual(role, "stopped")
         assert.match(divergence, /no majority agrees.* a \w+ \(version 1, an unverified copy\)/)
-      })).pipe(Effect.withClock(faster(10)))
+      })).pipe(OldEffect.withClock(faster(10)))
   )
 
-  it.scopedLive("votes after a comparison has confirmed it", () =>
+  it.live("votes after a comparison has confirmed it", () =>
     quiet(Effect.gen(function*() {
       const { a, run } = yield* upgrade("", {})
       // a comparison follows a command, and one that a busy machine delays needs another chance
-      for (let i = 0; i < 6; i++) yield* Effect.zipRight(a.propose(["equal", 0]), Effect.sleep("11 seconds"))
+      for (let i = 0; i < 6; i++) yield* Effect.andThen(a.propose(["equal", 0]), Effect.sleep("11 seconds"))
       const c = yield* run("c", { ...withoutCopies, marker: "other " })
-      yield* until(Effect.zipRight(
+      yield* until(Effect.andThen(
         a.propose(["different", 0]),
         Effect.map(c.status, ({ problem }) => problem?.startsWith("its state differs") === true)
       ))
       assert.isUndefined((yield* a.status).divergence)
-    })).pipe(Effect.withClock(faster(10))))
+    })).pipe(OldEffect.withClock(faster(10))))
 })

@@ -52,7 +52,7 @@ const at = <A, E>(
 
 const sumOf = (replica: Replica<Data, number, void>) => replica.read((map) => map.get("sum"))
 
-it.scopedLive("a migration on disk changes the data once, also after a crash, and not at all if it fails", () =>
+it.live("a migration on disk changes the data once, also after a crash, and not at all if it fails", () =>
   Effect.gen(function*() {
     const [folder, crashed] = [yield* temporary, yield* temporary]
     yield* at(folder, Euros, (replica) => replica.propose(7))
@@ -74,7 +74,7 @@ it.scopedLive("a migration on disk changes the data once, also after a crash, an
     for (const directory of [folder, crashed]) expect(yield* at(directory, inCents(), sumOf)).toBe("900")
   }))
 
-it.scopedLive("a migration on disk fails if it returns before it has finished", () =>
+it.live("a migration on disk fails if it returns before it has finished", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
     yield* at(folder, Euros, (replica) => replica.propose(7))

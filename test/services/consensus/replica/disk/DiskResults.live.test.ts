@@ -20,7 +20,7 @@ class Names extends DiskState.Tag<Names>()("Names", {
   }
 }) {}
 
-it.scopedLive("a result that does not satisfy its Schema undoes its command, and the node goes on", () =>
+it.live("a result that does not satisfy its Schema undoes its command, and the node goes on", () =>
   Effect.gen(function*() {
     const node = Names.layer.pipe(
       Layer.provide(Raft.layer({ node: "a", nodes: ["a"] })),

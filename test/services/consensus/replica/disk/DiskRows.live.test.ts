@@ -22,7 +22,7 @@ const row = encodeRow("x", { createRevision: 9, modRevision: 9, version: 9 })
 const values = ["", "a\nb", "\ud800", row, row.slice(0, 3), encodeRow(row)]
 const keys = ["a", "b", "é", "\ud800", "c"]
 
-it.scopedLive("law: a store on disk has the results and the entries of one in memory", () =>
+it.live("law: a store on disk has the results and the entries of one in memory", () =>
   Effect.gen(function*() {
     const { data, flush, write } = yield* opened
     const choice = Choice.random(1)
@@ -57,7 +57,7 @@ it.scopedLive("law: a store on disk has the results and the entries of one in me
     }
   }))
 
-it.scopedLive("details that were written apart from their value count until the key is written", () =>
+it.live("details that were written apart from their value count until the key is written", () =>
   Effect.gen(function*() {
     const { data, write } = yield* opened
     write(() => {
@@ -90,7 +90,7 @@ it("a group of changes ends with a transaction, and long values fill it sooner",
   expect(backlog.closed.map(({ entries }) => entries.size)).toEqual([groupWeight + 9, 5])
 })
 
-it.scopedLive.each([3, 40])(
+it.live.each([3, 40])(
   "law: the last of %i groups decides, in reads and on disk",
   (groups) =>
     Effect.gen(function*() {
@@ -115,10 +115,10 @@ it.scopedLive.each([3, 40])(
     })
 )
 
-it.scopedLive("when a state closes, its listings are compacted and its versions name the cause", () =>
+it.live("when a state closes, its listings are compacted and its versions name the cause", () =>
   Effect.gen(function*() {
     const lifetime = yield* Scope.make()
-    const { data, flush, write } = yield* Scope.extend(DiskMap.engine.open(yield* temporary), lifetime)
+    const { data, flush, write } = yield* Scope.provide(DiskMap.engine.open(yield* temporary), lifetime)
     write(() => keys.forEach((key) => data.set(key, "")))
     yield* flush
     let store = new DiskStore(data)
@@ -163,7 +163,7 @@ it.live("a commit takes one group, or all of them if LMDB is far behind", () =>
     }
   }))
 
-it.scopedLive("law: a reversed range merges the disk and the backlog, also across a commit", () =>
+it.live("law: a reversed range merges the disk and the backlog, also across a commit", () =>
   Effect.gen(function*() {
     const map = yield* Effect.flatMap(temporary, openLmdb)
     const choice = Choice.random(1)

@@ -54,7 +54,7 @@ const alone = (
   )
 
 describe("law: a store on disk gives the same answers as one in memory", () => {
-  it.scopedLive("with any keys, and through pages, comparisons and deletions", () =>
+  it.live("with any keys, and through pages, comparisons and deletions", () =>
     quiet(Effect.gen(function*() {
       const directory = yield* folder
       const choice = Choice.random(5)
@@ -92,7 +92,7 @@ describe("law: a store on disk gives the same answers as one in memory", () => {
       expect(yield* Effect.flip(disk.put("k".repeat(2_000), ""))).toMatchObject({ reason: "TooLarge" })
     })))
 
-  it.scopedLive("with the keys of leases, and so with locks", () =>
+  it.live("with the keys of leases, and so with locks", () =>
     quiet(Effect.gen(function*() {
       const directory = yield* folder
       for (const layer of [DiskKeyValue.layer, KeyValue.layer]) {
@@ -114,7 +114,7 @@ describe("law: a store on disk gives the same answers as one in memory", () => {
       }
     })))
 
-  it.scopedLive("if it cannot, it refuses to start with a reason", () =>
+  it.live("if it cannot, it refuses to start with a reason", () =>
     quiet(Effect.gen(function*() {
       const directory = yield* folder
       const { privateKey, publicKey } = Pbft.generateKeys()
@@ -143,7 +143,7 @@ describe("law: a store on disk gives the same answers as one in memory", () => {
 describe.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPaxos.layer] as const)])(
   "states on disk over %s",
   (_, algorithm) => {
-    it.scopedLive("a node that lacks the log receives the state of another one, and continues from it after a restart", () =>
+    it.live("a node that lacks the log receives the state of another one, and continues from it after a restart", () =>
       quiet(Effect.gen(function*() {
         const directory = yield* folder
         const nodes = yield* cluster(
@@ -181,7 +181,7 @@ const onDisk = (directory: string) =>
   )
 
 describe("a copy of a state on disk", () => {
-  it.scopedLive.each(["the new member", ...inSoak("the connection")])(
+  it.live.each(["the new member", ...inSoak("the connection")])(
     "starts again after an interruption: %s is lost",
     (lost) =>
       quiet(Effect.gen(function*() {
@@ -218,7 +218,7 @@ describe("a copy of a state on disk", () => {
         expect(expected.count).toBe(81)
         expect(yield* stores.c.list("")).toEqual(expected)
         yield* Effect.repeat(
-          Effect.zipRight(
+          Effect.andThen(
             stores.a.put("k1", "newer"),
             Effect.sync(() => fs.readdirSync(`${directory}/c/journal-key-value/state`))
           ),
@@ -229,7 +229,7 @@ describe("a copy of a state on disk", () => {
 })
 
 describe("leases of keys on disk", () => {
-  it.scopedLive(
+  it.live(
     "are kept by restarts and by copies to other members, and end with their keys",
     () =>
       quiet(Effect.gen(function*() {
@@ -274,7 +274,7 @@ class Sum extends DiskState.Tag<Sum>()("Sum", {
 }) {}
 
 describe("a state that is ahead of its journal", () => {
-  it.scopedLive("law: entries that the state contains are not executed again, and failed entries had no effect", () =>
+  it.live("law: entries that the state contains are not executed again, and failed entries had no effect", () =>
     quiet(Effect.gen(function*() {
       const directory = yield* folder
       const [grounds, scope] = [yield* memoryGrounds({}, filesIn(directory)), yield* Effect.scope]
@@ -285,7 +285,7 @@ describe("a state that is ahead of its journal", () => {
             Layer.provide(Raft.layer({ node, nodes: names, snapshotEvery: 40, timeout })),
             Layer.provide(Layer.succeedContext(grounds[node]))
           )
-          const sum = Context.get(yield* Scope.extend(Layer.build(layer), own), Sum)
+          const sum = Context.get(yield* Scope.provide(Layer.build(layer), own), Sum)
           return { sum, stop: Scope.close(own, Exit.void) }
         })
       const [a, b, before] = [yield* start("a"), yield* start("b"), yield* start("c")]

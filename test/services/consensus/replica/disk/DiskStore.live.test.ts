@@ -49,7 +49,7 @@ const listingOf = (map: DiskMap.DiskMap, onStep: () => void) => {
   )
 }
 
-it.scopedLive("the keys are counted in several steps, once for all pages", () =>
+it.live("the keys are counted in several steps, once for all pages", () =>
   Effect.gen(function*() {
     let steps = 0
     const { list } = yield* listingOf((yield* filled).data, () => steps++)
@@ -64,7 +64,7 @@ it.scopedLive("the keys are counted in several steps, once for all pages", () =>
     expect(steps).toBe(3)
   }))
 
-it.scopedLive("a backup counts its keys in several steps, and has the values that it began with", () =>
+it.live("a backup counts its keys in several steps, and has the values that it began with", () =>
   Effect.gen(function*() {
     const { data, write } = yield* filled
     let steps = 0
@@ -76,13 +76,13 @@ it.scopedLive("a backup counts its keys in several steps, and has the values tha
     snapshot.close()
   }))
 
-it.scopedLive("a count stops when its version is closed", () =>
+it.live("a count stops when its version is closed", () =>
   Effect.gen(function*() {
     const listing: DiskListing = yield* listingOf((yield* filled).data, () => listing.end())
     expect(yield* Effect.flip(listing.list("k", { limit: 2 }))).toMatchObject({ _tag: "Compacted", wanted: 7 })
   }))
 
-it.scopedLive("an iterator that is not finished does not keep the disk from reclaiming space", () =>
+it.live("an iterator that is not finished does not keep the disk from reclaiming space", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
     const { data, flush, write } = yield* DiskMap.engine.open(folder)
@@ -94,7 +94,7 @@ it.scopedLive("an iterator that is not finished does not keep the disk from recl
     expect(statSync(`${folder}/data.mdb`).size).toBeLessThan(10_000_000)
   }))
 
-it.scopedLive("a transaction writes the keys of a lease once", () =>
+it.live("a transaction writes the keys of a lease once", () =>
   Effect.gen(function*() {
     const { data, write } = yield* DiskMap.engine.open(yield* temporary)
     let writes = 0
@@ -112,7 +112,7 @@ it.scopedLive("a transaction writes the keys of a lease once", () =>
     expect([store.keysOf(1).size, writes]).toEqual([100, 2])
   }))
 
-it.scopedLive("with its last result, `leases` returns only the leases that have changed", () =>
+it.live("with its last result, `leases` returns only the leases that have changed", () =>
   Effect.gen(function*() {
     const { data, write } = yield* DiskMap.engine.open(yield* temporary)
     const store = new DiskStore(data)
@@ -132,7 +132,7 @@ it.scopedLive("with its last result, `leases` returns only the leases that have 
     expect(renewalsIn(store.leases(first))).toEqual({ 1: 1, 3: 0, 4: 0 })
   }))
 
-it.scopedLive("`leases` returns all leases if more than 65,536 have changed", () =>
+it.live("`leases` returns all leases if more than 65,536 have changed", () =>
   Effect.gen(function*() {
     const { data, write } = yield* DiskMap.engine.open(yield* temporary)
     const store = new DiskStore(data)

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import { openLmdb } from "synod/services/consensus/internal/replica/disk/lmdb/map"
 import { temporary } from "../../../../storage/support.js"
 
-it.scopedLive("changes that wait for a commit start no other one after the map was closed", () =>
+it.live("changes that wait for a commit start no other one after the map was closed", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
     yield* Effect.acquireRelease(

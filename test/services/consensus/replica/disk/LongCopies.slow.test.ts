@@ -15,7 +15,9 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
     const comeBack = (heldBytes: number, keys = 40) =>
       Effect.gen(function*() {
         const lines: Array<string> = []
-        const logger = Logger.add(Logger.make(({ message }) => void lines.push(`${message}`)))
+        const logger = Logger.layer([Logger.make(({ message }) => void lines.push(`${message}`))], {
+          mergeWithExisting: true
+        })
         const options = { nodes, snapshotEvery: 2, portions: { ...sizes, heldBytes, logBytes: 256, tailBytes: 16 } }
         const links = { delay: { _tag: "Uniform", min: 4, max: 5 } }
         const cluster = yield* Nodes.make({ links, states: { pieceBytes: 64 } } as Nodes.Options)
@@ -55,7 +57,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
             yield* Effect.all([large, large], { concurrency: 2 })
           }
           let waiting = 120
-          for (let i = 0; i < 120; i++) yield* Effect.fork(Effect.map(Effect.delay(large, i / 2), () => waiting--))
+          for (let i = 0; i < 120; i++) yield* Effect.forkChild(Effect.map(Effect.delay(large, i / 2), () => waiting--))
           yield* Effect.delay(write(undefined, 1), 100)
           expect(count("are slowed")).toBe(1)
           expect(waiting).toBeGreaterThan(100)

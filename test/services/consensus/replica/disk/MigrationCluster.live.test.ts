@@ -2,7 +2,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -34,13 +33,13 @@ const euros: Release = adding(1)
 const migrating: Release = { ...adding(100), version: 2, migration: { from: adding(1), state } }
 const cents: Release = { ...adding(100), version: 2, minVersion: 2 }
 
-it.scopedLive(
+it.live(
   "each member converts its data once, also one that is damaged before, at or after the migration",
   () =>
     quiet(Effect.gen(function*() {
       const [folder, scope] = [yield* temporary, yield* Effect.scope]
       const network = yield* Layer.build(Network.layerMemory({ serialise: true }))
-      const scopes = new Map<string, Scope.CloseableScope>()
+      const scopes = new Map<string, Scope.Closeable>()
       const stop = (node: string) => scopes.has(node) ? Scope.close(scopes.get(node)!, Exit.void) : Effect.void
       const damage = (node: string) => {
         const names = fs.readdirSync(`${folder}/${node}`, { recursive: true }).map(String)
@@ -53,7 +52,7 @@ it.scopedLive(
         Effect.gen(function*() {
           yield* stop(node)
           if (isDamaged) damage(node)
-          const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)
+          const own = yield* Scope.fork(scope, "sequential")
           scopes.set(node, own)
           const layer = Raft.layer({ node, nodes: abc, joins: node === "d", timeout: "1 minute" }).pipe(Layer.provide([
             Storage.layerFile({ directory: `${folder}/${node}`, segmentBytes: 65_536 }),
@@ -61,7 +60,7 @@ it.scopedLive(
           ]))
           return yield* Layer.build(layer).pipe(
             Effect.flatMap((built) => DiskState.replicate(Context.get(built, Consensus), "account", release)),
-            Scope.extend(own)
+            Scope.provide(own)
           )
         })
       const replicas = yield* Effect.forEach(abc, (node) => start(node, euros))
@@ -93,7 +92,7 @@ it.scopedLive(
   120_000
 )
 
-it.scopedLive("a blank member without the migration joins a leader that has just run it", () =>
+it.live("a blank member without the migration joins a leader that has just run it", () =>
   quiet(Effect.gen(function*() {
     const folder = yield* temporary
     const network = yield* Layer.build(Network.layerMemory({ serialise: true }))
@@ -111,5 +110,5 @@ it.scopedLive("a blank member without the migration joins a leader that has just
     assert.equal(yield* a.read((map) => map.get("the sum")), "700")
     const d = yield* start("d", cents)
     yield* a.changeMembership([{ _tag: "AddLearner", id: id("d") }])
-    assert.equal(yield* Effect.merge(d.read((map) => map.get("the sum"))), "700")
+    assert.equal(yield* Effect.catch(d.read((map) => map.get("the sum")), Effect.succeed), "700")
   })))

@@ -47,7 +47,7 @@ const memberOf = (node: string, network: Context.Context<Network.Network>) => {
       command: Schema.String,
       result: Schema.Void,
       apply: (map, key) => map.set(key, "present")
-    }).pipe(Scope.extend(scope))
+    }).pipe(Scope.provide(scope))
     return { replica, stop: Scope.close(scope, Exit.void) }
   })
   return { start, states }

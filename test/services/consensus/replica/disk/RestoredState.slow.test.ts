@@ -1,4 +1,4 @@
-import { Effect, Layer, Logger, LogLevel, Option } from "effect"
+import { Effect, Layer, Option, References } from "effect"
 import * as Choice from "synod/core/Choice"
 import { StateDisk } from "synod/lab/testing/internal/states/StateDisk"
 import * as Network from "synod/network/Network"
@@ -16,7 +16,7 @@ describe.each([["raft", Raft.layer], ["multi-paxos", MultiPaxos.layer]] as const
   /** Restores one key for each node, erases the state of the first one, and reads the key there. */
   const readAfterLoss = (nodes: ReadonlyArray<string>) =>
     simulate(
-      Logger.withMinimumLogLevel(LogLevel.None)(Effect.gen(function*() {
+      Effect.provideService(References.MinimumLogLevel, "None")(Effect.gen(function*() {
         const network = Layer.succeedContext(yield* Layer.build(Network.layerMemory()))
         const start = Effect.fnUntraced(function*(node: string) {
           const disk = new StateDisk(Choice.random(1))

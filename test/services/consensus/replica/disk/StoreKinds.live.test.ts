@@ -44,7 +44,7 @@ const filled = (kind: Kind) =>
 describe.each(["in memory", "in pages", "on disk"] as const)("a state %s", (kind) => {
   const other = kind === "on disk" ? "in memory" : "on disk"
 
-  it.scopedLive("refuses a start with the other store, names the option, and keeps its files", () =>
+  it.live("refuses a start with the other store, names the option, and keeps its files", () =>
     quiet(Effect.gen(function*() {
       const { check, directory, network, states } = yield* filled(kind)
       const names = () => fs.readdirSync(`${directory}/journal-key-value`).filter((name) => /state|pack/.test(name))
@@ -56,7 +56,7 @@ describe.each(["in memory", "in pages", "on disk"] as const)("a state %s", (kind
       assert.strictEqual((yield* check).store, stores[kind])
     })))
 
-  it.scopedLive("is not received by a joiner with the other store, which says why", () =>
+  it.live("is not received by a joiner with the other store, which says why", () =>
     quiet(Effect.gen(function*() {
       const { directory, network } = yield* filled(kind)
       const first = yield* member(kind, directory, network)
@@ -70,7 +70,7 @@ describe.each(["in memory", "in pages", "on disk"] as const)("a state %s", (kind
     })))
 })
 
-it.scopedLive("a missing state on disk is named by the check and by a start, which creates none", () =>
+it.live("a missing state on disk is named by the check and by a start, which creates none", () =>
   quiet(Effect.gen(function*() {
     const { check, directory, network, states } = yield* filled("on disk")
     fs.rmSync(states, { recursive: true })

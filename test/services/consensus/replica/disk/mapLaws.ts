@@ -38,7 +38,7 @@ const odd = ["\ud800", "a\udc00b", "\ud83d\ude00", "\uffff", "\uffff\"a\"", "\uf
 export const mapLaws = (name: string, make: () => Machine): void =>
   describe(`the laws of a map on disk: ${name}`, () => {
     const law = (title: string, test: (machine: Machine) => Effect.Effect<void, unknown, Scope.Scope>) =>
-      it.scopedLive(title, () => test(make()))
+      it.live(title, () => test(make()))
 
     law(
       "law: a crash keeps whole transactions in their order, and all that were synced; a version never changes",
@@ -87,12 +87,12 @@ export const mapLaws = (name: string, make: () => Machine): void =>
       (machine) =>
         Effect.gen(function*() {
           const { data, flush, write } = yield* opened(machine)
-          const commit = (i: number) => Effect.zipRight(Effect.sync(() => write(() => data.set("a", `${i}`))), flush)
+          const commit = (i: number) => Effect.andThen(Effect.sync(() => write(() => data.set("a", `${i}`))), flush)
           const versions: Array<DiskMap.DiskMapVersion> = []
           const failure = yield* Effect.flip(Effect.forEach(
             Array.from({ length: 127 }, (_, i) => i),
             (i) =>
-              Effect.zipRight(
+              Effect.andThen(
                 commit(i),
                 Effect.try({ try: () => versions.push(data.version()), catch: (error) => error })
               )

@@ -5,7 +5,6 @@
 import { assert, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
@@ -22,7 +21,7 @@ import { id, names, quiet } from "../../../support.js"
 
 const value = (i: number) => `value ${i} `.repeat(2_000)
 
-it.scopedLive(
+it.live(
   "a node that lost its disk catches up from the pages of another one, under load",
   () =>
     quiet(Effect.gen(function*() {
@@ -32,7 +31,7 @@ it.scopedLive(
       const ports = { a: yield* freePort, b: yield* freePort, c: yield* freePort }
       const start = (node: typeof names[number]) =>
         Effect.gen(function*() {
-          const scope = yield* Scope.fork(outer, ExecutionStrategy.sequential)
+          const scope = yield* Scope.fork(outer, "sequential")
           const built = yield* Layer.buildWithScope(
             KeyValue.KeyValue.layer.pipe(
               Layer.provide(Raft.layer({ node, nodes: names, snapshotEvery: 4, pagedImageBytes: 65_536 })),
@@ -47,7 +46,7 @@ it.scopedLive(
       for (let i = 0; i < 100; i++) yield* a.store.put(`key ${i}`, value(i))
       yield* c.stop
       fs.rmSync(path.join(directory, "c"), { recursive: true })
-      const writing = yield* Effect.fork(Effect.forever(a.store.put("clock", "tick")))
+      const writing = yield* Effect.forkChild(Effect.forever(a.store.put("clock", "tick")))
       const again = yield* start("c")
       const { applied } = yield* a.store.replica.status
       while ((yield* again.store.replica.status).applied < applied) yield* Effect.sleep(20)

@@ -33,7 +33,7 @@ const cluster = (algorithm: Algorithm, diskMillis = 0) =>
     )
     const faults = Context.get(network, FaultInjection.FaultInjection)
     const disks = new Map<string, MemoryDisk.MemoryDisk>()
-    const scopes = new Map<string, Scope.CloseableScope>()
+    const scopes = new Map<string, Scope.Closeable>()
     const heals: Array<Effect.Effect<void>> = []
     let seed = 0
     const start = (node: string) =>
@@ -57,7 +57,7 @@ const cluster = (algorithm: Algorithm, diskMillis = 0) =>
         return Context.get(built, KeyValue.KeyValue)
       })
     const stop = (node: string) => Scope.close(scopes.get(node)!, Exit.void)
-    const reboot = (node: string) => Effect.zipRight(stop(node), start(node))
+    const reboot = (node: string) => Effect.andThen(stop(node), start(node))
     const wipe = (node: string) =>
       Effect.suspend(() => {
         disks.delete(node)
@@ -75,7 +75,7 @@ const fill = (store: KeyValue.KeyValueService) =>
   Effect.forEach(Array.from({ length: keys }, (_, i) => i), (i) => store.put(`key ${i}`, value(i)), {
     concurrency: 4,
     discard: true
-  }).pipe(Effect.zipRight(Effect.sleep(500))) // snapshots are made
+  }).pipe(Effect.andThen(Effect.sleep(500))) // snapshots are made
 
 /** Waits until a node receives pages, and returns its progress. */
 const receiving = (store: KeyValue.KeyValueService) =>
@@ -100,12 +100,12 @@ const caughtUp = (store: KeyValue.KeyValueService, with_: KeyValue.KeyValueServi
 describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
   "a member that lost a large state: %s",
   (name, algorithm) => {
-    it.scoped("receives it in pages while the others serve, and the status shows the progress", () =>
+    it.effect("receives it in pages while the others serve, and the status shows the progress", () =>
       quiet(going(Effect.gen(function*() {
         const { a, wipe } = yield* cluster(algorithm)
         yield* fill(a)
-        const writing = yield* Effect.fork(
-          Effect.forever(Effect.zipRight(a.put("clock", "tick"), Effect.sleep(20)))
+        const writing = yield* Effect.forkChild(
+          Effect.forever(Effect.andThen(a.put("clock", "tick"), Effect.sleep(20)))
         )
         const c = yield* wipe("c")
         const { from, totalBytes } = yield* receiving(c)
@@ -118,7 +118,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
     // all algorithms share the transfer of pages, so one of them is enough for its faults
     if (!isSoak && name !== "Raft") return
 
-    it.scoped("continues after it was cut off, and after a crash", () =>
+    it.effect("continues after it was cut off, and after a crash", () =>
       quiet(going(Effect.gen(function*() {
         const { a, faults, reboot, wipe } = yield* cluster(algorithm)
         yield* fill(a)
@@ -133,7 +133,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
         yield* caughtUp(c, a)
       }))))
 
-    it.scoped("continues after the sender of the snapshot has restarted", () =>
+    it.effect("continues after the sender of the snapshot has restarted", () =>
       quiet(going(Effect.gen(function*() {
         const { a, b, reboot, wipe } = yield* cluster(algorithm)
         yield* fill(a)

@@ -9,6 +9,7 @@ import * as Network from "synod/network/Network"
 import * as Raft from "synod/services/Raft"
 import { Consensus, machine } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
+import * as OldEffect from "../../../../old/Effect.js"
 import { going, quiet } from "../../../support.js"
 
 const limit = 65_536
@@ -27,7 +28,7 @@ const texts = Effect.gen(function*() {
 })
 
 describe("a machine with `growth`", () => {
-  it.scoped.each([1, 7, 200])(
+  it.effect.each([1, 7, 200])(
     "law: it fills its limit and no more, with %i commands at once",
     (concurrency) =>
       quiet(going(Effect.gen(function*() {
@@ -35,7 +36,7 @@ describe("a machine with `growth`", () => {
         const random = Prng.make(concurrency)
         for (let round = 0; round < 2; round++) {
           const lengths = Array.from({ length: 200 }, () => 100 + random.below(1_900))
-          const [refusals] = yield* Effect.partition(lengths, (length) => replica.propose(length), { concurrency })
+          const [refusals] = yield* OldEffect.partition(lengths, (length) => replica.propose(length), { concurrency })
           for (const refusal of refusals) expect(refusal).toMatchObject({ reason: "Full" })
           const bytes = yield* replica.read((all) => all.join("").length)
           expect(bytes).toBeLessThanOrEqual(limit)
@@ -48,7 +49,7 @@ describe("a machine with `growth`", () => {
       })))
   )
 
-  it.scoped("an empty state refuses a command that adds more than the limit", () =>
+  it.effect("an empty state refuses a command that adds more than the limit", () =>
     quiet(going(Effect.gen(function*() {
       const replica = yield* texts
       yield* replica.read(() => 0)

@@ -1,7 +1,7 @@
 /** Images of snapshots, made in slices between other work. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as TestClock from "effect/TestClock"
+import * as TestClock from "effect/testing/TestClock"
 import { Buffer } from "node:buffer"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
@@ -51,7 +51,7 @@ const large = mapOf(20_000)
 const medium = mapOf(2_000)
 
 describe("the image of a snapshot", () => {
-  it.scoped("is made immediately if the state is small", () =>
+  it.effect("is made immediately if the state is small", () =>
     Effect.gen(function*() {
       const { due, made } = yield* start()
       due(7, small)
@@ -59,7 +59,7 @@ describe("the image of a snapshot", () => {
       assert.deepStrictEqual(made[0]?.data, Codec.encodeSync(codec, small))
     }))
 
-  it.scoped("of a large state is made between other work, and has the content of the state at its index", () =>
+  it.effect("of a large state is made between other work, and has the content of the state at its index", () =>
     Effect.gen(function*() {
       const { due, made } = yield* start()
       due(7, large)
@@ -70,7 +70,7 @@ describe("the image of a snapshot", () => {
       assert.isTrue(same(made[0]!.data, Codec.encodeSync(codec, large)))
     }))
 
-  it.scoped("gives way to commands, unless it is late", () =>
+  it.effect("gives way to commands, unless it is late", () =>
     Effect.gen(function*() {
       const millisOf = (isBusy: boolean, isLate: boolean) =>
         Effect.gen(function*() {
@@ -88,7 +88,7 @@ describe("the image of a snapshot", () => {
       assert.strictEqual(yield* millisOf(true, true), alone)
     }))
 
-  it.scoped("works as long as it has paused if it is behind, but only for a part of a long pause", () =>
+  it.effect("works as long as it has paused if it is behind, but only for a part of a long pause", () =>
     Effect.gen(function*() {
       /** The milliseconds of the slice after a pause. Each step takes one. */
       const sliceAfter = (pause: number, isBehind: boolean) =>
@@ -108,7 +108,7 @@ describe("the image of a snapshot", () => {
       assert.deepStrictEqual([yield* sliceAfter(12, true), yield* sliceAfter(100, true)], [12, 16])
     }))
 
-  it.scoped("is abandoned if the incarnation that requested it has ended, or if a later image was installed", () =>
+  it.effect("is abandoned if the incarnation that requested it has ended, or if a later image was installed", () =>
     Effect.gen(function*() {
       const { due, imageWriter, made } = yield* start()
       due(7, large)
@@ -122,7 +122,7 @@ describe("the image of a snapshot", () => {
       assert.deepStrictEqual(made.map(({ index }) => index), [9])
     }))
 
-  it.scoped("is reported again while the node accepts no request, and not after it has stopped", () =>
+  it.effect("is reported again while the node accepts no request, and not after it has stopped", () =>
     Effect.gen(function*() {
       const { due, made } = yield* start(["overloaded", "overloaded", "stopped"])
       due(7, small)
@@ -130,7 +130,7 @@ describe("the image of a snapshot", () => {
       assert.deepStrictEqual(made.map(({ index }) => index), [7, 7, 7])
     }))
 
-  it.scoped("of a state that cannot be encoded is a defect of the node", () =>
+  it.effect("of a state that cannot be encoded is a defect of the node", () =>
     Effect.gen(function*() {
       const { due, failures, made } = yield* start([], () => {
         throw new Error("no such value")

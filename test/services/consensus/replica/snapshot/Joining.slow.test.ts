@@ -14,6 +14,7 @@ import type { ReplicaOptions } from "synod/services/consensus/ReplicaOptions"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
 import { logged } from "../../../../network/logged.js"
+import * as OldLayer from "../../../../old/Layer.js"
 import { isSoak } from "../../../../scale.js"
 import { going, id, limited } from "../../../support.js"
 import { algorithms } from "../upgrade/upgrades.js"
@@ -76,7 +77,7 @@ const contentOf = (replica: Replica) => replica.read((map) => [...map].toSorted(
 
 /** A network that loses the answers with pages while `isLosing` is set. */
 const withoutPages = (links: { isLosing: boolean }) =>
-  Layer.map(Network.layerMemory({ serialise: true }), (context) => {
+  OldLayer.map(Network.layerMemory({ serialise: true }), (context) => {
     const network = Context.get(context, Network.Network)
     const losing: Network.NetworkService = {
       ...network,
@@ -127,7 +128,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a new member of %s", (algorithm
         const links = { isLosing: true }
         const { a, start } = yield* filled(algorithm, withoutPages(links), ["a"], [5_000, 5_000, 5_000])
         const d = yield* start("d")
-        yield* Effect.fork(add(a, "d"))
+        yield* Effect.forkChild(add(a, "d"))
         yield* Effect.sleep("5 seconds")
         for (let second = 0; second < 10; second++) {
           assert.include((yield* Effect.delay(d.status, 1_000)).catchUp?.problem, "get no answer from a")
@@ -145,7 +146,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a new member of %s", (algorithm
     withLog(() =>
       Effect.gen(function*() {
         const { a, start } = yield* filled(algorithm, Network.layerMemory(), ["a"], [1, 1, 100_000], Infinity)
-        const small = Layer.map(Storage.layerMemory, (context) => {
+        const small = OldLayer.map(Storage.layerMemory, (context) => {
           const storage = Context.get(context, Storage.Storage)
           return Context.make(Storage.Storage, {
             ...storage,
@@ -153,7 +154,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a new member of %s", (algorithm
           })
         })
         const d = yield* start("d", {}, small)
-        yield* Effect.fork(add(a, "d"))
+        yield* Effect.forkChild(add(a, "d"))
         yield* Effect.sleep("3 seconds")
         assert.include((yield* d.status).catchUp?.problem, "maxCheckpointBytes")
       })

@@ -17,6 +17,7 @@ import type { PageMessage } from "synod/services/consensus/internal/replica/snap
 import { withPages } from "synod/services/consensus/internal/replica/snapshot/pageMessages"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import type { Pages } from "synod/storage/Pages"
+import * as OldEffect from "../../../../old/Effect.js"
 import { going } from "../../../../virtualTime.js"
 
 const state = Codec.persistentMap(Codec.fromSchema(Schema.String))
@@ -35,10 +36,10 @@ interface Member {
 
 /** Members with a disk each. Their messages are encoded, and arrive if `travels` returns true. */
 const meeting = Effect.gen(function*() {
-  const clock = yield* Effect.clock
+  const clock = yield* OldEffect.clock
   const members = new Map<string, Member>()
   const disks = new Map<string, MemoryDisk.MemoryDisk>()
-  const scopes = new Map<string, Scope.CloseableScope>()
+  const scopes = new Map<string, Scope.Closeable>()
   const sent: Array<number> = []
   const told: Array<string> = []
   const links = { travels: (_from: string, _to: string): boolean => true }
@@ -49,15 +50,15 @@ const meeting = Effect.gen(function*() {
       const scope = yield* Scope.make()
       scopes.set(name, scope)
       const node = NodeId.make(name)
-      const journal = yield* Scope.extend(disk.storage.open({ node, cluster: "test" }), scope)
-      const pages = changed(yield* Scope.extend(journal.pages!, scope))
+      const journal = yield* Scope.provide(disk.storage.open({ node, cluster: "test" }), scope)
+      const pages = changed(yield* Scope.provide(journal.pages!, scope))
       const send = (to: string, message: PageMessage): void => {
         const bytes = Codec.encodeSync(messages, message as never)
         sent.push(bytes.length)
         if (!links.travels(name, to)) return
         queueMicrotask(() => members.get(to)?.exchange.received(node, messages.decode(new Codec.Reader(bytes))))
       }
-      const exchange = yield* Scope.extend(
+      const exchange = yield* Scope.provide(
         make({
           pages: () => pages,
           send,
@@ -88,7 +89,7 @@ const write = ({ pages }: Member, map: PersistentMap<string>): Effect.Effect<Pag
       const step = steps.next()
       if (step.done === true) return step.value
     }
-  }).pipe(Effect.zipLeft(Effect.orDie(pages.flush)))
+  }).pipe(Effect.tap(Effect.orDie(pages.flush)))
 
 const wish = (root: PageName, from: string) => ({ root, size: 1_000_000, from: NodeId.make(from) })
 
@@ -98,7 +99,7 @@ const bytesOf = ({ sent }: { readonly sent: ReadonlyArray<number> }): number =>
 const large = mapOf(8_000)
 
 describe("a node that lacks the pages of a state", () => {
-  it.scoped("gets pages that the sender has loaded before it reads them", () =>
+  it.effect("gets pages that the sender has loaded before it reads them", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
       const loaded = new Set<PageName>()
@@ -113,7 +114,7 @@ describe("a node that lacks the pages of a state", () => {
       assert.deepStrictEqual([...wereLoaded], [true])
     })))
 
-  it.scoped("fetches them, and later only those that have changed", () =>
+  it.effect("fetches them, and later only those that have changed", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
       const [a, b] = [yield* all.start("a"), yield* all.start("b")]
@@ -133,7 +134,7 @@ describe("a node that lacks the pages of a state", () => {
       assert.isBelow(bytesOf(all) - before, before / 20)
     })))
 
-  it.scoped("continues where it stopped when the connection was lost", () =>
+  it.effect("continues where it stopped when the connection was lost", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
       const [a, b] = [yield* all.start("a"), yield* all.start("b")]
@@ -141,7 +142,7 @@ describe("a node that lacks the pages of a state", () => {
       const root = yield* write(a, larger)
       const size = a.pages.stats().bytes
       all.links.travels = () => bytesOf(all) < size / 2
-      const fetching = yield* Effect.fork(b.exchange.fetch(b.pages, wish(root, "a")))
+      const fetching = yield* Effect.forkChild(b.exchange.fetch(b.pages, wish(root, "a")))
       yield* Effect.sleep("8 seconds")
       const { bytes, from } = b.exchange.progress!
       assert.strictEqual(from, "a")
@@ -153,7 +154,7 @@ describe("a node that lacks the pages of a state", () => {
       assert.isUndefined(b.exchange.progress)
     })))
 
-  it.scoped("receives the other pages while one request is unanswered, and names few pages in vain", () =>
+  it.effect("receives the other pages while one request is unanswered, and names few pages in vain", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
       const [a, b] = [yield* all.start("a"), yield* all.start("b")]
@@ -161,7 +162,7 @@ describe("a node that lacks the pages of a state", () => {
       const root = yield* write(a, long)
       // the first long answer is lost
       all.links.travels = (from) => from === "b" || all.sent.findIndex((bytes) => bytes > 1e5) !== all.sent.length - 1
-      const fetching = yield* Effect.fork(b.exchange.fetch(b.pages, wish(root, "a")))
+      const fetching = yield* Effect.forkChild(b.exchange.fetch(b.pages, wish(root, "a")))
       yield* Effect.sleep("1 second")
       assert.isAbove(b.exchange.progress!.bytes, 5_000_000)
       yield* Fiber.join(fetching)
@@ -169,13 +170,13 @@ describe("a node that lacks the pages of a state", () => {
       assert.isBelow(bytesOf({ sent: all.sent.filter((bytes) => bytes < 1e5) }), 10_000) // 11,947 with 128 names
     })))
 
-  it.scoped("does not fetch pages again after a crash if they are on its disk", () =>
+  it.effect("does not fetch pages again after a crash if they are on its disk", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
       const [a, b] = [yield* all.start("a"), yield* all.start("b")]
       const root = yield* write(a, large)
       const size = a.pages.stats().bytes
-      const fetching = yield* Effect.fork(b.exchange.fetch(b.pages, wish(root, "a")))
+      const fetching = yield* Effect.forkChild(b.exchange.fetch(b.pages, wish(root, "a")))
       while (bytesOf(all) < size * 0.8) yield* Effect.sleep(1)
       yield* Fiber.interrupt(fetching)
       yield* all.crash("b")
@@ -186,20 +187,20 @@ describe("a node that lacks the pages of a state", () => {
       assert.isBelow(bytesOf(all) - before, size * 0.6)
     })))
 
-  it.scoped("fetches the rest from another member when the sender of the snapshot crashes", () =>
+  it.effect("fetches the rest from another member when the sender of the snapshot crashes", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
       const [a, b, c] = [yield* all.start("a"), yield* all.start("b"), yield* all.start("c")]
       const root = yield* write(a, large)
       assert.strictEqual(yield* write(c, large), root)
-      const fetching = yield* Effect.fork(b.exchange.fetch(b.pages, wish(root, "a")))
+      const fetching = yield* Effect.forkChild(b.exchange.fetch(b.pages, wish(root, "a")))
       while (bytesOf(all) < a.pages.stats().bytes / 2) yield* Effect.sleep(1)
       yield* all.crash("a")
       yield* Fiber.join(fetching)
       assert.deepStrictEqual([...fromPages(state, root, b.pages)], [...large])
     })))
 
-  it.scoped("fetches a page from another member if the disk of the sender has damaged it", () =>
+  it.effect("fetches a page from another member if the disk of the sender has damaged it", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
       const [a, b, c] = [yield* all.start("a"), yield* all.start("b"), yield* all.start("c")]
@@ -211,19 +212,19 @@ describe("a node that lacks the pages of a state", () => {
       assert.deepStrictEqual([...fromPages(state, root, b.pages)], [...large])
     })))
 
-  it.scoped("gets the pages of the snapshot that it fetches, although the sender has made a later one and deletes what only earlier ones need", () =>
+  it.effect("gets the pages of the snapshot that it fetches, although the sender has made a later one and deletes what only earlier ones need", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
       const [a, b] = [yield* all.start("a"), yield* all.start("b")]
       const root = yield* write(a, large)
-      const fetching = yield* Effect.fork(b.exchange.fetch(b.pages, wish(root, "a")))
+      const fetching = yield* Effect.forkChild(b.exchange.fetch(b.pages, wish(root, "a")))
       while (bytesOf(all) < a.pages.stats().bytes / 4) yield* Effect.sleep(1)
       yield* a.pages.retain([yield* write(a, mapOf(10))])
       yield* Fiber.join(fetching)
       assert.deepStrictEqual([...fromPages(state, root, b.pages)], [...large])
     })))
 
-  it.scoped("does not request pages that only a false page refers to", () =>
+  it.effect("does not request pages that only a false page refers to", () =>
     Effect.gen(function*() {
       const { start } = yield* meeting
       const { pages } = yield* start("a")
@@ -235,7 +236,7 @@ describe("a node that lacks the pages of a state", () => {
       assert.strictEqual(fetch.bytes, 36)
     }))
 
-  it.scoped("ends with the defect if a request cannot be sent", () =>
+  it.effect("ends with the defect if a request cannot be sent", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
       const [a, b] = [yield* all.start("a"), yield* all.start("b")]
@@ -246,10 +247,10 @@ describe("a node that lacks the pages of a state", () => {
         return true
       }
       const fetching = Effect.timeout(b.exchange.fetch(b.pages, wish(root, "a")), "5 seconds")
-      assert.strictEqual(yield* Effect.catchAllDefect(fetching, Effect.succeed), defect)
+      assert.strictEqual(yield* Effect.catchDefect(fetching, Effect.succeed), defect)
     })))
 
-  it.scoped("fails with PageLost if no member has a page any more", () =>
+  it.effect("fails with PageLost if no member has a page any more", () =>
     going(
       Effect.gen(function*() {
         const all = yield* meeting

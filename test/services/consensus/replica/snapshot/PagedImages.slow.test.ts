@@ -2,7 +2,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -59,7 +58,7 @@ const list = ReplicatedStateMachine.machine("list", {
 })
 
 /** Its state has the number of fields that its Schema has. */
-const notes = <A extends { readonly texts: ReadonlyArray<string> }>(state: Schema.Schema<A>) =>
+const notes = <A extends { readonly texts: ReadonlyArray<string> }>(state: Schema.Codec<A>) =>
   ReplicatedStateMachine.machine("notes", {
     command: put,
     result: Schema.Void,
@@ -85,13 +84,12 @@ const host = (algorithm: Algorithm, options: Partial<ReplicaOptions> = {}) =>
     const disk = MemoryDisk.make()
     const network = yield* Layer.build(Network.layerMemory({ serialise: true }))
     const outer = yield* Effect.scope
-    const last: { scope: Scope.CloseableScope | undefined; pages: Pages | undefined; reads: number; isPaged: boolean } =
-      {
-        scope: undefined,
-        pages: undefined,
-        reads: 0,
-        isPaged: false
-      }
+    const last: { scope: Scope.Closeable | undefined; pages: Pages | undefined; reads: number; isPaged: boolean } = {
+      scope: undefined,
+      pages: undefined,
+      reads: 0,
+      isPaged: false
+    }
     /** Counts the pages that a state reads, and notes whether the latest snapshot is in pages. */
     const counted = (pages: Pages): Pages => ({
       ...pages,
@@ -131,7 +129,7 @@ const host = (algorithm: Algorithm, options: Partial<ReplicaOptions> = {}) =>
     }
     const start = <S, C, R>(machine: ReplicatedStateMachine.Machine<S, C, R>) =>
       Effect.gen(function*() {
-        const scope = last.scope = yield* Scope.fork(outer, ExecutionStrategy.sequential)
+        const scope = last.scope = yield* Scope.fork(outer, "sequential")
         const layer = algorithm({
           node: own,
           nodes: [own],
@@ -143,7 +141,7 @@ const host = (algorithm: Algorithm, options: Partial<ReplicaOptions> = {}) =>
         }).pipe(Layer.provide(Layer.succeed(Storage.Storage, storage)), Layer.provide(Layer.succeedContext(network)))
         return yield* Layer.build(layer).pipe(
           Effect.flatMap((built) => Context.get(built, ReplicatedStateMachine.Consensus).replicate(machine)),
-          Scope.extend(scope)
+          Scope.provide(scope)
         )
       })
     const crash = (choice: Choice.Choice) =>
@@ -163,7 +161,7 @@ const goingOn = <A, E, R>(story: Effect.Effect<A, E, R>) => going(story, 50)
 describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
   "large images over %s",
   (name, algorithm) => {
-    it.scoped.each([
+    it.effect.each([
       ["divided into pages", map, (state: PersistentMap<string>, key: number) => state.get(String(key)) ?? ""] as const,
       ["written whole", list, (state: ReadonlyArray<string>, key: number) => state[key]!] as const
     ])(
@@ -197,7 +195,7 @@ describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
     // all algorithms share the code of the remaining tests
     if (!isSoak && name !== "Raft") return
 
-    it.scoped("only the pages of the newest image remain, and the status shows the size of the state", () =>
+    it.effect("only the pages of the newest image remain, and the status shows the size of the state", () =>
       quiet(goingOn(Effect.gen(function*() {
         // PBFT makes an image at every checkpoint, and the others when enough has changed
         const { last, start } = yield* host(algorithm, name === "PBFT" ? { snapshotEvery: 50 } : {})
@@ -214,7 +212,7 @@ describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
         assert.closeTo(state.bytes, 20_000, 1_500)
       }))))
 
-    it.scoped("parts of a state that were removed from memory are read again when they are needed", () =>
+    it.effect("parts of a state that were removed from memory are read again when they are needed", () =>
       quiet(goingOn(Effect.gen(function*() {
         const { last, start } = yield* host(algorithm, { loadedStateBytes: 0 })
         const replica = yield* start(map)
@@ -236,7 +234,7 @@ describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
 
     // replicas of PBFT sign the layout of their states, which therefore cannot change
     if (name !== "PBFT") {
-      it.scoped(
+      it.effect(
         "an image that was written with another Schema is read, and so is a small one after it",
         () =>
           quiet(goingOn(Effect.gen(function*() {
@@ -263,7 +261,7 @@ describe.each(algorithms.filter(([name]) => isSoak || name !== "Multi-Paxos"))(
       )
     }
 
-    it.scoped("a node whose pages are lost does not start, and says which", () =>
+    it.effect("a node whose pages are lost does not start, and says which", () =>
       quiet(goingOn(Effect.gen(function*() {
         const { disk, last, start } = yield* host(algorithm)
         const replica = yield* start(map)

@@ -15,7 +15,7 @@ import { StorageClosed } from "synod/storage/StorageError"
 import { logged } from "../../../../network/logged.js"
 import { going, quiet } from "../../../support.js"
 
-const { Int, String, Struct, TaggedStruct, Union, optional, optionalWith } = Schema
+const { Int, String, TaggedStruct, optional } = Schema
 
 const Deposit = TaggedStruct("Deposit", { amount: Int })
 const Withdraw = TaggedStruct("Withdraw", { amount: Int })
@@ -32,10 +32,10 @@ interface Account {
 }
 type Replica = ReplicatedStateMachine.Replica<Account, Command, Account>
 
-const Total = Struct({ total: Int })
+const Total = Schema.Struct({ total: Int })
 
 /** The account under these Schemas. Its state is its result, too. */
-const account = (command: Schema.Schema.AnyNoContext, state: Schema.Schema.AnyNoContext) =>
+const account = (command: Schema.Codec<unknown, unknown>, state: Schema.Codec<unknown, unknown>) =>
   ReplicatedStateMachine.machine<Account, Command, Account, unknown, unknown, unknown>("account", {
     command,
     result: state,
@@ -129,29 +129,29 @@ const mortal = () => {
 
 const total = (replica: Replica) => replica.read((state) => state.total)
 const proposing = (...commands: ReadonlyArray<Command>) => (replica: Replica) =>
-  Effect.zipRight(Effect.forEach(commands, (command) => replica.propose(command)), total(replica))
+  Effect.andThen(Effect.forEach(commands, (command) => replica.propose(command)), total(replica))
 
 const moved = [{ _tag: "Deposit", amount: 100 }, { _tag: "Withdraw", amount: 30 }]
 
 describe.each(["Raft", "Multi-Paxos"] as const)("a machine over %s whose Schemas changed", (name) => {
   const algorithm = algorithms[name]
-  const first = account(Union(Deposit, Withdraw), Total)
-  const sorted = account(Union(Bonus, Deposit, Withdraw), Total)
+  const first = account(Schema.Union([Deposit, Withdraw]), Total)
+  const sorted = account(Schema.Union([Bonus, Deposit, Withdraw]), Total)
 
-  const below = (limit: number) => Int.pipe(Schema.filter((n) => n < limit))
+  const below = (limit: number) => Int.pipe(Schema.check(Schema.makeFilter((n) => n < limit)))
   for (
     const [what, release, isKilled] of [
-      ["a snapshot", (limit: number) => account(Deposit, Struct({ total: below(limit) })), false],
-      ["a replayed state", (limit: number) => account(Deposit, Struct({ total: below(limit) })), true],
+      ["a snapshot", (limit: number) => account(Deposit, Schema.Struct({ total: below(limit) })), false],
+      ["a replayed state", (limit: number) => account(Deposit, Schema.Struct({ total: below(limit) })), true],
       ["a command", (limit: number) => account(TaggedStruct("Deposit", { amount: below(limit) }), Total), true]
     ] as const
   ) {
-    it.scoped(`keeps ${what} that the changed code of a filter rejects`, () =>
+    it.effect(`keeps ${what} that the changed code of a filter rejects`, () =>
       going(Effect.gen(function*() {
         const [start, { change, kill }] = [yield* disk(algorithm), mortal()]
         const deposit = proposing({ _tag: "Deposit", amount: 50 })
-        yield* start(release(100), (replica) => Effect.zipLeft(deposit(replica), isKilled ? kill : Effect.void), change)
-        const outcome = yield* Effect.catchAll(start(release(10), total), ({ _tag }) => Effect.succeed(_tag))
+        yield* start(release(100), (replica) => Effect.tap(deposit(replica), isKilled ? kill : Effect.void), change)
+        const outcome = yield* Effect.catch(start(release(10), total), ({ _tag }) => Effect.succeed(_tag))
         assert.deepStrictEqual(
           [outcome, yield* start(release(100), total)],
           [
@@ -163,27 +163,27 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a machine over %s whose Schemas
       })))
   }
 
-  it.scoped("keeps its commands when one is added and the list is sorted", () =>
+  it.effect("keeps its commands when one is added and the list is sorted", () =>
     going(Effect.gen(function*() {
       const start = yield* disk(algorithm)
       assert.strictEqual(yield* start(first, proposing(...moved)), 70)
       assert.strictEqual(yield* start(sorted, proposing({ _tag: "Bonus", amount: 5 })), 80)
       assert.strictEqual(yield* start(sorted, total), 80)
-      const again = account(Union(Withdraw, Bonus, Deposit), Total)
+      const again = account(Schema.Union([Withdraw, Bonus, Deposit]), Total)
       assert.strictEqual(yield* start(again, proposing({ _tag: "Withdraw", amount: 1 })), 79)
       assert.strictEqual(yield* start(sorted, total), 79)
     })))
 
-  it.scoped("keeps its commands when a field is added, and when the order of fields changes", () =>
+  it.effect("keeps its commands when a field is added, and when the order of fields changes", () =>
     going(Effect.gen(function*() {
       const start = yield* disk(algorithm)
-      const before = account(Struct({ amount: Int, cents: Int }), Total)
+      const before = account(Schema.Struct({ amount: Int, cents: Int }), Total)
       assert.strictEqual(yield* start(before, proposing({ amount: 70, cents: 5 })), 70)
-      const after = account(Struct({ note: optional(String), cents: Int, amount: Int }), Total)
+      const after = account(Schema.Struct({ note: optional(String), cents: Int, amount: Int }), Total)
       assert.strictEqual(yield* start(after, total), 70)
     })))
 
-  it.scoped("keeps data that were written without a description, after one start with the same Schemas", () =>
+  it.effect("keeps data that were written without a description, after one start with the same Schemas", () =>
     going(Effect.gen(function*() {
       const start = yield* disk(algorithm)
       assert.strictEqual(yield* start(first, proposing(...moved), undescribed), 70)
@@ -191,7 +191,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a machine over %s whose Schemas
       assert.strictEqual(yield* start(sorted, total), 70)
     })))
 
-  it.scoped("reads everything again after a crash", () =>
+  it.effect("reads everything again after a crash", () =>
     going(Effect.gen(function*() {
       const start = yield* disk(algorithm)
       yield* start(first, proposing(...moved))
@@ -204,25 +204,31 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a machine over %s whose Schemas
       assert.strictEqual(found, 80)
     })))
 
-  it.scoped("keeps the state of its snapshots and checkpoints", () =>
+  it.effect("keeps the state of its snapshots and checkpoints", () =>
     going(Effect.gen(function*() {
       const start = yield* disk(algorithm, 4)
       const deposits = Array.from({ length: 30 }, () => ({ _tag: "Deposit", amount: 2 }))
-      const stats = yield* start(first, (replica) => Effect.zipRight(proposing(...deposits)(replica), replica.stats))
+      const stats = yield* start(first, (replica) => Effect.andThen(proposing(...deposits)(replica), replica.stats))
       assert.isAbove(stats.checkpoints, 0)
-      const counted = Struct({ count: optionalWith(Int, { default: () => 7 }), total: Int })
-      const next = account(Union(Bonus, Deposit, Withdraw), counted)
+      const counted = Schema.Struct({
+        count: Int.pipe(
+          Schema.withDecodingDefaultType(Effect.succeed(7)),
+          Schema.withConstructorDefault(Effect.succeed(7))
+        ),
+        total: Int
+      })
+      const next = account(Schema.Union([Bonus, Deposit, Withdraw]), counted)
       assert.deepStrictEqual(yield* start(next, (replica) => replica.read((state) => state)), { total: 60, count: 7 })
       assert.strictEqual(yield* start(next, proposing(...deposits)), 120)
       assert.deepStrictEqual(yield* start(next, (replica) => replica.read((state) => state)), { total: 120, count: 7 })
     })))
 
-  it.scoped("starts after a command was removed from the Schema; after a kill, it must first be stopped cleanly", () =>
+  it.effect("starts after a command was removed from the Schema; after a kill, it must first be stopped cleanly", () =>
     going(Effect.gen(function*() {
       const start = yield* disk(algorithm)
       const { change, kill } = mortal()
-      yield* start(first, (replica) => Effect.zipLeft(proposing(...moved)(replica), kill), change)
-      const without = account(Union(Bonus, Deposit), Total)
+      yield* start(first, (replica) => Effect.tap(proposing(...moved)(replica), kill), change)
+      const without = account(Schema.Union([Bonus, Deposit]), Total)
       const error = yield* Effect.flip(start(without, total))
       assert.match(
         error.message,
@@ -234,21 +240,21 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a machine over %s whose Schemas
 })
 
 describe("a machine over PBFT whose Schemas changed", () => {
-  it.scoped("starts only if the signed bytes are unchanged", () =>
+  it.effect("starts only if the signed bytes are unchanged", () =>
     going(Effect.gen(function*() {
       const start = yield* disk(algorithms.PBFT)
-      yield* start(account(Union(Deposit, Withdraw), Total), proposing(...moved))
-      const error = yield* Effect.flip(start(account(Union(Bonus, Deposit, Withdraw), Total), total))
+      yield* start(account(Schema.Union([Deposit, Withdraw]), Total), proposing(...moved))
+      const error = yield* Effect.flip(start(account(Schema.Union([Bonus, Deposit, Withdraw]), Total), total))
       assert.include(
         error.message,
         "Start this node with the earlier Schemas, or begin a new cluster with the new ones"
       )
-      assert.strictEqual(yield* start(account(Union(Deposit, Withdraw, Bonus), Total), total), 70)
+      assert.strictEqual(yield* start(account(Schema.Union([Deposit, Withdraw, Bonus]), Total), total), 70)
     })))
 })
 
 describe("replicas over PBFT, which sign the bytes", () => {
-  it.scoped("ignore a replica with another layout, and log it", () => {
+  it.effect("ignore a replica with another layout, and log it", () => {
     const lines: Array<string> = []
     return going(
       Effect.gen(function*() {
@@ -262,8 +268,8 @@ describe("replicas over PBFT, which sign the bytes", () => {
               Layer.provide(Layer.succeedContext(ground))
             )
           ).pipe(Effect.flatMap((built) => Context.get(built, ReplicatedStateMachine.Consensus).replicate(machine)))
-        const same = account(Union(Deposit, Withdraw), Total)
-        const other = account(Union(Withdraw, Deposit), Total)
+        const same = account(Schema.Union([Deposit, Withdraw]), Total)
+        const other = account(Schema.Union([Withdraw, Deposit]), Total)
         const replicas = yield* Effect.forEach(all, (one, i) => start(i === 3 ? other : same, one))
         assert.strictEqual(yield* proposing(...moved)(replicas[0]!), 70)
         assert.strictEqual((yield* Effect.flip(replicas[3]!.propose(moved[0]!))).reason, "NoLeader")
@@ -274,7 +280,7 @@ describe("replicas over PBFT, which sign the bytes", () => {
 })
 
 describe("three nodes whose Schemas changed while one was behind", () => {
-  it.scoped("agree on the balance, also if a node receives it in a snapshot", () =>
+  it.effect("agree on the balance, also if a node receives it in a snapshot", () =>
     going(Effect.gen(function*() {
       const nodes = ["a", "b", "c"]
       const ground = yield* Layer.build(Layer.merge(Network.layerMemory({ serialise: true }), Storage.layerMemory))
@@ -286,15 +292,27 @@ describe("three nodes whose Schemas changed while one was behind", () => {
         ).pipe(Effect.flatMap((built) => Context.get(built, ReplicatedStateMachine.Consensus).replicate(machine)))
       const deposits = Array.from({ length: 40 }, () => ({ _tag: "Deposit", amount: 2 }))
       yield* quiet(Effect.scoped(Effect.gen(function*() {
-        const [a] = yield* Effect.forEach(nodes, (node) => start(account(Union(Deposit, Withdraw), Total), node))
+        const [a] = yield* Effect.forEach(
+          nodes,
+          (node) => start(account(Schema.Union([Deposit, Withdraw]), Total), node)
+        )
         yield* proposing(...moved)(a!)
       })))
       yield* quiet(Effect.scoped(Effect.gen(function*() {
-        const [a] = yield* Effect.forEach(["a", "b"], (node) => start(account(Union(Deposit, Withdraw), Total), node))
+        const [a] = yield* Effect.forEach(
+          ["a", "b"],
+          (node) => start(account(Schema.Union([Deposit, Withdraw]), Total), node)
+        )
         yield* proposing(...deposits)(a!)
       })))
-      const counted = Struct({ count: optionalWith(Int, { default: () => 7 }), total: Int })
-      const next = account(Union(Bonus, Deposit, Withdraw), counted)
+      const counted = Schema.Struct({
+        count: Int.pipe(
+          Schema.withDecodingDefaultType(Effect.succeed(7)),
+          Schema.withConstructorDefault(Effect.succeed(7))
+        ),
+        total: Int
+      })
+      const next = account(Schema.Union([Bonus, Deposit, Withdraw]), counted)
       const replicas = yield* quiet(Effect.forEach(nodes, (node) => start(next, node)))
       for (const replica of replicas) {
         assert.deepStrictEqual(yield* replica.read((state) => state), { total: 150, count: 7 })

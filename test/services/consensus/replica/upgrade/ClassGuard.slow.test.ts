@@ -1,28 +1,29 @@
 /** An `apply` that catches the error of a constructor reports a success in both releases, so no vote can keep them equal. */
-import { Effect, Either, Schema } from "effect"
+import { Effect, Result, Schema } from "effect"
 import { MachineChange, ReplicatedStateMachine } from "synod"
-import { edition } from "synod/edition/Schemas"
+import { edition } from "synod/network/codec/tree/Schemas"
 import { hasClassValues } from "synod/services/consensus/internal/replica/outcomes/digests"
 import { afterEach, describe, expect, it, vi } from "vitest"
+import * as OldSchema from "../../../../old/Schema.js"
 import { acceptClasses, foundations, refusalOf, storyOn } from "./mixedClusters.js"
 
 afterEach(() => void vi.unstubAllEnvs())
 
-const upTo = (limit) => Schema.Number.pipe(Schema.between(0, limit))
+const upTo = (limit) => Schema.Number.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: limit })))
 
 /** A number becomes the balance, if the constructor accepts it. */
 const release = (balance, version = 1) => {
   class Account extends Schema.Class<Account>("Account")({ balance }) {}
   return ReplicatedStateMachine.machine("account", {
-    command: Schema.Union(Schema.String, Schema.Number),
+    command: Schema.Union([Schema.String, Schema.Number]),
     result: Schema.Boolean,
     state: Account,
     initial: new Account({ balance: 1 }),
     version,
     apply: (before, command, inForce) => {
       if (inForce < version && command > 9) return [before, false]
-      const after = Either.try(() => new Account({ balance: command }))
-      return [Either.getOrElse(after, () => before), Either.isRight(after)]
+      const after = Result.try(() => new Account({ balance: command }))
+      return [Result.getOrElse(after, () => before), Result.isSuccess(after)]
     }
   })
 }
@@ -30,7 +31,7 @@ const release = (balance, version = 1) => {
 const [narrow, wide] = [release(upTo(9)), release(upTo(99))]
 const migrating = (from, to) =>
   ReplicatedStateMachine.machine("account", { ...to, version: 2, migration: { from, state: (before) => before } })
-const withOwnFilter = release(upTo(99).pipe(Schema.filter((value) => value <= 9)))
+const withOwnFilter = release(upTo(99).pipe(Schema.check(Schema.makeFilter((value) => value <= 9))))
 const otherClasses = "a release whose classes accept other values"
 
 const balancesAt = ({ at }, some) =>
@@ -52,7 +53,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 
   for (const [name, [first, next]] of Object.entries({ wider: [narrow, wide], narrower: [wide, narrow] })) {
     story(`a ${name} class is refused beside the others, which go on`, function*(nodes) {
-      yield* Effect.zipRight(arriveAt(nodes, first), nodes.stop("c"))
+      yield* Effect.andThen(arriveAt(nodes, first), nodes.stop("c"))
       expect(yield* refusalOf(nodes, "c", next)).toContain(otherClasses)
       // the refused node still runs, and must not keep another one from restarting
       yield* nodes.restart("b", first)
@@ -64,7 +65,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 
     story(`a ${name} class does not execute the commands again that a kill has left`, function*(nodes) {
       yield* arriveAt(nodes, first)
-      yield* Effect.zipRight(nodes.at("a").propose(50), Effect.sleep(500))
+      yield* Effect.andThen(nodes.at("a").propose(50), Effect.sleep(500))
       yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
       yield* nodes.newNetwork ?? Effect.void
       for (let attempt = 0; attempt < 2; attempt++) {
@@ -79,7 +80,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 
   story("a node that was refused once takes part in a later deploy with the token", function*(nodes) {
     yield* Effect.all([nodes.startAll(() => narrow), nodes.stop("c"), refusalOf(nodes, "c", wide)])
-    yield* Effect.zipRight(nodes.restart("c", narrow), Effect.sleep(1_000))
+    yield* Effect.andThen(nodes.restart("c", narrow), Effect.sleep(1_000))
     acceptClasses(narrow, wide)
     yield* Effect.all([nodes.restart("a", wide), Effect.sleep(1_000)])
     vi.unstubAllEnvs() // only the process of `a` has it
@@ -94,7 +95,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     for (const node of members) {
       yield* nodes.stop(node)
       for (const other of members.filter((one) => one !== node)) yield* nodes.at(other).propose(5, { timeout: 20_000 })
-      yield* Effect.zipRight(nodes.start(node, wider), Effect.sleep(1_000))
+      yield* Effect.andThen(nodes.start(node, wider), Effect.sleep(1_000))
     }
     expect([yield* nodes.stopped, yield* nodes.at("a").propose(500)]).toEqual([{}, true])
   })
@@ -118,7 +119,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 
   story("the token of the check lets a wider class roll", function*(nodes) {
     acceptClasses(narrow, wide)
-    yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.deploy(wide))
+    yield* Effect.andThen(nodes.startAll(() => narrow), nodes.deploy(wide))
     expect([yield* nodes.stopped, yield* nodes.at("a").propose(50)]).toEqual([{}, true])
     yield* nodes.stop("c")
     expect(yield* refusalOf(nodes, "c", release(upTo(999)))).toContain(otherClasses)
@@ -127,7 +128,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
   if (foundation === "PBFT") continue
 
   story("a higher version does not let a class roll, because it may imitate another release", function*(nodes) {
-    yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.stop("c"))
+    yield* Effect.andThen(nodes.startAll(() => narrow), nodes.stop("c"))
     for (const next of [{ ...wide, version: 2 }, migrating(wide, release(upTo(999)))]) {
       expect(yield* refusalOf(nodes, "c", next)).toContain(otherClasses)
       expect([yield* nodes.at("a").propose(50), yield* nodes.stop("c")]).toEqual([false, undefined])
@@ -144,7 +145,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     yield* nodes.newNetwork ?? Effect.void
     const refusals = yield* Effect.forEach(members, (node) => refusalOf(nodes, node, next), { concurrency: 3 })
     expect(refusals[0]).toContain("no snapshot of this node covers them")
-    yield* Effect.zipRight(Effect.forEach(members, nodes.stop), startEach(nodes, members, narrow))
+    yield* Effect.andThen(Effect.forEach(members, nodes.stop), startEach(nodes, members, narrow))
     expect(yield* balancesAt(nodes, members)).toEqual([1, 1, 1])
   })
 
@@ -162,7 +163,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
       yield* nodes.restart("b", narrow)
       expect([yield* nodes.stopped, yield* balancesAt(nodes, members)]).toEqual([{}, [1, 1, 1]])
     }
-    yield* Effect.zipRight(nodes.deploy(next), Effect.sleep(5_000))
+    yield* Effect.andThen(nodes.deploy(next), Effect.sleep(5_000))
     expect([yield* nodes.stopped, yield* nodes.at("a").propose(50)]).toEqual([{}, true])
   })
 
@@ -206,7 +207,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 
 for (const foundation of ["Raft", "Multi-Paxos"]) {
   storyOn(foundation)("a member that was behind at the stop of all nodes gets the state", function*(nodes) {
-    yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.stop("c"))
+    yield* Effect.andThen(nodes.startAll(() => narrow), nodes.stop("c"))
     yield* Effect.forEach([5, 50], (command) => nodes.at("a").propose(command))
     yield* Effect.delay(Effect.forEach(["a", "b"], nodes.stop), 500)
     yield* nodes.newNetwork
@@ -229,7 +230,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       2_000
     )
     nodes.link.isUnmet = (from, to) => from === "c" && to === "b"
-    yield* Effect.zipRight(nodes.restart("c", wide), Effect.sleep(500))
+    yield* Effect.andThen(nodes.restart("c", wide), Effect.sleep(500))
     expect([yield* nodes.at("c").propose(6), yield* nodes.stopped]).toEqual([true, {}])
   })
 
@@ -252,7 +253,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
     nodes.link.isUnmet = (from, to) => from === "c" || to === "c"
     nodes.link.delay = (from, to) => nodes.link.isUnmet(from, to) ? Infinity : 0
     yield* Effect.forEach(["a", "b"], nodes.stop)
-    yield* Effect.zipRight(startEach(nodes, ["a", "b"], wide), Effect.sleep(2_000))
+    yield* Effect.andThen(startEach(nodes, ["a", "b"], wide), Effect.sleep(2_000))
     nodes.link.isUnmet = () => false
     expect(yield* Effect.isSuccess(Effect.delay(nodes.at("c").propose(50), 2_000))).toBe(false)
     expect([yield* nodes.at("a").propose(60), yield* balancesAt(nodes, ["a", "b"])]).toEqual([true, [60, 60]])
@@ -263,19 +264,19 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
 
 storyOn("Raft")("a wider range is refused in a class that has a filter as a whole too", function*(nodes) {
   const [before, after] = [9, 99].map((limit) => {
-    const Account = classOf(Schema.Struct({ balance: upTo(limit) }).pipe(Schema.filter(() => true)))
+    const Account = classOf(Schema.Struct({ balance: upTo(limit) }).pipe(Schema.check(Schema.makeFilter(() => true))))
     const definition = { command: Schema.String, result: Schema.Void, state: Account }
     const initial = new Account({ balance: 1 })
     return ReplicatedStateMachine.machine("account", { ...definition, initial, apply: (state) => [state, undefined] })
   })
-  yield* Effect.zipRight(nodes.startAll(() => before), nodes.stop("c"))
+  yield* Effect.andThen(nodes.startAll(() => before), nodes.stop("c"))
   expect(yield* refusalOf(nodes, "c", after)).toContain(otherClasses)
   acceptClasses(before, after)
   expect(yield* refusalOf(nodes, "c", after)).toBeUndefined()
 })
 
 storyOn("a shared log")("a node that was killed long ago does not keep a wider class out", function*(nodes) {
-  yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.kill("c"))
+  yield* Effect.andThen(nodes.startAll(() => narrow), nodes.kill("c"))
   yield* Effect.forEach(["a", "b"], nodes.stop)
   yield* startEach(nodes, ["a", "b"], wide)
   expect([yield* nodes.at("a").propose(50), yield* balancesAt(nodes, ["a", "b"])]).toEqual([true, [50, 50]])
@@ -285,7 +286,7 @@ storyOn("a shared log")("a command of the lower version that arrives after the s
   const next = migrating(narrow, wide)
   yield* nodes.startAll(() => narrow)
   nodes.holdAppends("c", 60_000)
-  yield* Effect.fork(nodes.at("c").propose(50))
+  yield* Effect.forkChild(nodes.at("c").propose(50))
   yield* Effect.all([nodes.restart("a", next), nodes.restart("b", next), Effect.sleep(70_000)])
   expect(yield* balancesAt(nodes, ["a", "b"])).toEqual([50, 50])
 })
@@ -310,10 +311,10 @@ const classOf = (fields) => class Account extends Schema.Class<Account>("Account
 
 for (const foundation of ["Raft", "a shared log", "PBFT"]) {
   storyOn(foundation)("a struct does not become a class whose constructor would drop a stored key", function*(nodes) {
-    const fields = { names: Schema.Record({ key: Schema.String, value: Schema.Int }) }
+    const fields = { names: Schema.Record(Schema.String, Schema.Int) }
     const [Account, { members }] = [classOf(fields), foundations[foundation]]
     const before = machineOf(Schema.Struct(fields), { names: {} })
-    yield* Effect.zipRight(nodes.startAll(() => before), Effect.suspend(() => nodes.at("a").propose("__proto__")))
+    yield* Effect.andThen(nodes.startAll(() => before), Effect.suspend(() => nodes.at("a").propose("__proto__")))
     yield* Effect.delay(Effect.forEach(members, nodes.stop), 500)
     yield* nodes.newNetwork ?? Effect.void
     if (edition === 4) return expect(Object.keys(new Account({ names: { ["__proto__"]: 1 } }).names)).toHaveLength(1)
@@ -368,7 +369,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
       500
     )
     yield* Effect.all([nodes.startAll(() => narrow), stopAll, nodes.startAll(() => wide)])
-    yield* Effect.zipRight(nodes.at("a").propose(50), stopAll)
+    yield* Effect.andThen(nodes.at("a").propose(50), stopAll)
     for (const node of [...members, "a"]) {
       expect(yield* refusalOf(nodes, node, narrow)).toMatch(/balance/)
       yield* nodes.stop(node)
@@ -380,7 +381,8 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 }
 
 storyOn("Raft")("a class within a class keeps a value that a narrowed filter refuses", function*(nodes) {
-  const below = (limit) => book(classOf, classOf, Schema.Int.pipe(Schema.filter((amount) => amount < limit)))
+  const below = (limit) =>
+    book(classOf, classOf, Schema.Int.pipe(Schema.check(Schema.makeFilter((amount) => amount < limit))))
   yield* storing50(nodes, below(99))
   yield* startEach(nodes, foundations.Raft.members, below(9))
   yield* nodes.at("a").propose(5)
@@ -390,10 +392,14 @@ storyOn("Raft")("a class within a class keeps a value that a narrowed filter ref
 describe("the check", () => {
   const { Array: List, Int, Literal, NonEmptyString, NullOr, Number: Real, String: Text, Struct, Union } = Schema
   const inClass = (value) => classOf({ value })
-  const odd = Int.pipe(Schema.filter((value) => value % 2 === 1))
-  const withDefault = (schema, value = 1) => Schema.optionalWith(schema, { default: () => value })
-  const inMap = (value) => Schema.HashMap({ key: Text, value })
-  const sound = Schema.filter(() => true, { identifier: "Sound" })
+  const odd = Int.pipe(Schema.check(Schema.makeFilter((value) => value % 2 === 1)))
+  const withDefault = (schema, value = 1) =>
+    schema.pipe(
+      Schema.withDecodingDefaultType(Effect.sync(() => value)),
+      Schema.withConstructorDefault(Effect.sync(() => value))
+    )
+  const inMap = (value) => Schema.HashMap(Text, value)
+  const sound = Schema.check(Schema.makeFilter(() => true, { identifier: "Sound" }))
   const checked = (fields) => classOf(Struct(fields).pipe(sound))
   const verdictOf = (before, after, options) => MachineChange.check(machineOf(before), machineOf(after), options)
 
@@ -409,10 +415,18 @@ describe("the check", () => {
       inClass(Union(Struct({ one: upTo(9) }), Struct({ one: Literal(50) })))
     ],
     ["a second list", inClass(List(Int)), inClass(Union(List(Int), List(Real)))],
-    ["the filter of a union", inClass(NullOr(Real).pipe(Schema.filter(() => true))), inClass(NullOr(Real))],
-    ["the filter of a whole class", classOf(Struct({ value: Real }).pipe(Schema.filter(() => true))), inClass(Real)],
-    ["a class in a map", ...[Int, Real].map((one) => Schema.HashMap({ key: Text, value: inClass(one) }))],
-    ["a map in a class", ...[Int, Real].map((value) => inClass(Schema.HashMap({ key: Text, value })))],
+    [
+      "the filter of a union",
+      inClass(NullOr(Real).pipe(Schema.check(Schema.makeFilter(() => true)))),
+      inClass(NullOr(Real))
+    ],
+    [
+      "the filter of a whole class",
+      classOf(Struct({ value: Real }).pipe(Schema.check(Schema.makeFilter(() => true)))),
+      inClass(Real)
+    ],
+    ["a class in a map", ...[Int, Real].map((one) => Schema.HashMap(Text, inClass(one)))],
+    ["a map in a class", ...[Int, Real].map((value) => inClass(Schema.HashMap(Text, value)))],
     ["a range in a class with a filter", checked({ value: upTo(9) }), checked({ value: upTo(99) })],
     ["a default beside an own filter", inClass(odd), classOf({ value: odd, more: withDefault(Int) })],
     ["the same in a map", ...[{}, { more: withDefault(Int) }].map((more) => inMap(classOf({ value: odd, ...more })))],
@@ -459,7 +473,7 @@ describe("the check", () => {
   ])("lets %s roll", (_, before, after) => expect(verdictOf(before, after)._tag).toBe("Rolling"))
 
   it.runIf(edition === 3)("asks for a stop if a date loses its filter, unless Effect 4 takes over the check", () => {
-    const [valid, any] = [Schema.ValidDateFromSelf, Schema.DateFromSelf].map((date) => machineOf(inClass(date)))
+    const [valid, any] = [OldSchema.ValidDateFromSelf, OldSchema.DateFromSelf].map((date) => machineOf(inClass(date)))
     const tagOf = (effect) => MachineChange.check(valid, { ...MachineChange.describe(any), effect })._tag
     expect([tagOf(3), tagOf(4)]).toEqual(["Stop", "Rolling"])
   })
@@ -476,7 +490,7 @@ describe("the check", () => {
   })
 
   it("asks for a stop if a class with a filter becomes a struct, also one whose filter has its name", () => {
-    const named = Struct({ value: Int }).pipe(Schema.filter(() => true, { identifier: "Account" }))
+    const named = Struct({ value: Int }).pipe(Schema.check(Schema.makeFilter(() => true, { identifier: "Account" })))
     for (const after of [Struct({ value: Int }), named]) {
       expect(verdictOf(checked({ value: Int }), after)._tag).toBe("Stop")
     }
@@ -499,7 +513,7 @@ it("a vote does not cover the instances of a class with only the common filters 
         .map(([name, limit]) => [name, Schema.Number.pipe(checkOf(name, limit))])
     ),
     brand: Schema.Int.pipe(Schema.brand("Cents")),
-    own: Schema.Int.pipe(Schema.filter((value) => value !== 13))
+    own: Schema.Int.pipe(Schema.check(Schema.makeFilter((value) => value !== 13)))
   }
   const voting = Object.entries(filters).filter(([, one]) => votes(one))
   expect(voting.map(([name]) => name)).toEqual(["own"])

@@ -1,10 +1,11 @@
 /** The constructor of a class runs a filter on keys inside `apply`, and silently drops the keys that it refuses. */
-import { Cause, Chunk, Effect, Exit, HashMap, Option, Random, Schema } from "effect"
+import { Cause, Chunk, Effect, Exit, HashMap, Option, Random, Schema, SchemaTransformation } from "effect"
 import { Codec, ReplicatedStateMachine } from "synod"
 import { PersistentMap } from "synod/core/PersistentMap"
 import { afterEach, expect, vi } from "vitest"
 import { conform, keyChangeOf } from "../../../../../src/network/codec/conformance/conformance.js"
 import { nothing, Walk } from "../../../../../src/network/codec/conformance/Walk.js"
+import * as OldSchema from "../../../../old/Schema.js"
 import { it } from "../../../../simulated.js"
 import { quiet } from "../../../support.js"
 import { Box, keyOf, otherOutcome, recordOf } from "./keyFilters.js"
@@ -28,7 +29,7 @@ const places = {
     ({ inner }) => inner
   ],
   "in a HashMap": [
-    (value) => Schema.HashMap({ key: Schema.String, value }),
+    (value) => Schema.HashMap(Schema.String, value),
     (one) => HashMap.make(["only", one]),
     (map) => Option.getOrThrow(HashMap.get(map, "only"))
   ],
@@ -38,7 +39,13 @@ const places = {
     (map) => map.get("only")
   ],
   "in a transformation": [
-    (one) => Schema.transform(one, Schema.instanceOf(Box), { decode: (of) => new Box(of), encode: (b) => b.open() }),
+    (one) =>
+      one.pipe(
+        Schema.decodeTo(
+          Schema.instanceOf(Box),
+          SchemaTransformation.transform({ decode: (of) => new Box(of), encode: (b) => b.open() })
+        )
+      ),
     (one) => new Box(one),
     (box) => box.open()
   ]
@@ -76,7 +83,7 @@ for (const foundation of ["Raft", "a shared log"]) {
           Effect.forEach(names, (node) => start(node, release(limit, place)))
         ])
       yield* startAll(() => release(9, place))
-      yield* Effect.zipRight(at("a").propose("long"), deploy(3))
+      yield* Effect.andThen(at("a").propose("long"), deploy(3))
       const cause = yield* Effect.flip(Effect.sandbox(at("a").propose("d")))
       expect(Cause.squash(cause).message).toContain("would remove a stored key")
       yield* deploy(9)
@@ -87,7 +94,7 @@ for (const foundation of ["Raft", "a shared log"]) {
   story("a class may get a filtered record in a rolling deploy", function*({ at, restart, startAll, stopped }) {
     const tagged = release(undefined, undefined, { tags: Schema.optional(recordOf(keyOf(3))) })
     yield* startAll(() => release(undefined))
-    const load = yield* Effect.fork(
+    const load = yield* Effect.forkChild(
       Effect.forever(Effect.delay(Effect.suspend(() => Effect.exit(at("a").propose("long"))), 50))
     )
     for (const node of ["c", "b", "a"]) yield* Effect.delay(restart(node, tagged), 1_000)
@@ -99,7 +106,7 @@ for (const foundation of ["Raft", "a shared log"]) {
     function*(nodes) {
       yield* Effect.all([nodes.startAll(() => release(3)), Effect.forEach(names, nodes.stop)])
       yield* Effect.forEach(names, (node) => nodes.start(node, release(undefined)))
-      yield* Effect.zipRight(nodes.stop("c"), Effect.delay(nodes.at("a").propose("long"), 1_000))
+      yield* Effect.andThen(nodes.stop("c"), Effect.delay(nodes.at("a").propose("long"), 1_000))
       acceptClasses(release(3), release(undefined))
       const refusal = yield* Effect.match(nodes.start("c", release(3)), {
         onFailure: String,
@@ -131,7 +138,7 @@ for (const foundation of ["Raft", "a shared log"]) {
 }
 
 storyOn("Raft")("a valid key that one index signature refuses is no stored key", function*({ at, startAll }) {
-  const beside = Schema.Struct({}, recordOf(keyOf(3)), recordOf(Schema.TemplateLiteral("x", Schema.String)))
+  const beside = OldSchema.Struct({}, recordOf(keyOf(3)), recordOf(Schema.TemplateLiteral(["x", Schema.String])))
   class Item extends Schema.Class<Item>("Item")({ beside }) {}
   const list = ReplicatedStateMachine.machine("keys", {
     command: Schema.String,
@@ -188,7 +195,7 @@ const collections = {
   Chunk: [Schema.Chunk, Chunk.fromIterable],
   Set: [Schema.ReadonlySet, (all) => new Set(all)],
   record: [(value) => recordOf(Schema.String, value), (all) => ({ ...all })],
-  HashMap: [(value) => Schema.HashMap({ key: Schema.Int, value }), (all) => HashMap.fromIterable(all.entries())],
+  HashMap: [(value) => Schema.HashMap(Schema.Int, value), (all) => HashMap.fromIterable(all.entries())],
   "array of arrays": [(one) => Schema.Array(Schema.Array(one)), (all) => [all.slice(0, 2), all.slice(2)]]
 }
 
@@ -202,8 +209,12 @@ for (const [name, [schemaOf, make]] of Object.entries(collections)) {
       const totalOf = (state) => keyChangeOf(codec, state, nothing).sum
       const pool = [{}, { a: 1 }, { a: 1 }, { a: 1, b: 1 }, { c: 1 }].map((record) => new Holder({ record }))
       const draw = Effect.flatMap(
-        Random.nextIntBetween(0, 6),
-        (length) => Effect.replicateEffect(Effect.map(Random.nextIntBetween(0, pool.length), (i) => pool[i]), length)
+        Random.nextIntBetween(0, 6, { halfOpen: true }),
+        (length) =>
+          Effect.replicateEffect(
+            Effect.map(Random.nextIntBetween(0, pool.length, { halfOpen: true }), (i) => pool[i]),
+            length
+          )
       )
       const sums = new Set()
       for (let i = 0; i < 100; i++) {
@@ -218,7 +229,7 @@ for (const [name, [schemaOf, make]] of Object.entries(collections)) {
 
 it("a further shift of a long array tests only the keys of the elements that come and go", () => {
   let tests = 0
-  const key = Schema.String.pipe(Schema.filter(() => ++tests > 0, { identifier: "Key" }))
+  const key = Schema.String.pipe(Schema.check(Schema.makeFilter(() => ++tests > 0, { identifier: "Key" })))
   class Holder extends Schema.Class<Holder>("Holder")({ record: recordOf(key) }) {}
   const all = Array.from({ length: 500 }, (_, i) => new Holder({ record: { [`k${i}`]: 1 } }))
   const codec = Codec.fromSchema(Schema.Array(Holder))
@@ -247,8 +258,12 @@ for (const [name, [schemaOf, make]] of Object.entries(holders)) {
       const stored = (record) => new Holder({ record }, { disableValidation: true, disableChecks: true })
       const pool = records.map(stored)
       const draw = Effect.flatMap(
-        Random.nextIntBetween(0, 4),
-        (length) => Effect.replicateEffect(Effect.map(Random.nextIntBetween(0, pool.length), (i) => pool[i]), length)
+        Random.nextIntBetween(0, 4, { halfOpen: true }),
+        (length) =>
+          Effect.replicateEffect(
+            Effect.map(Random.nextIntBetween(0, pool.length, { halfOpen: true }), (i) => pool[i]),
+            length
+          )
       )
       const verdicts = new Set()
       for (let i = 0; i < 300; i++) {

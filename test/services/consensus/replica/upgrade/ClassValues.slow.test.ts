@@ -1,14 +1,15 @@
 /** The code of a filter in a class changes under its identifier, and `apply` catches the error of the constructor. */
-import { BigDecimal, Effect, Either, Exit, HashMap, HashSet, Schema } from "effect"
+import { BigDecimal, Effect, Exit, HashMap, HashSet, Result, Schema } from "effect"
 import { Codec, ReplicatedStateMachine } from "synod"
 import { valueChangeOf } from "synod/network/codec/conformance/conformance"
 import { nothing } from "synod/network/codec/conformance/Walk"
 import { Recording } from "synod/services/consensus/internal/replica/client/Recording"
 import { afterEach, describe, expect, it, vi } from "vitest"
+import * as OldSchema from "../../../../old/Schema.js"
 import { otherOutcome } from "./keyFilters.js"
 import { acceptClasses, foundations, refusalOf, storyOn } from "./mixedClusters.js"
 
-const allowed = (test) => Schema.filter(test, { identifier: "Allowed" })
+const allowed = (test) => Schema.check(Schema.makeFilter(test, { identifier: "Allowed" }))
 const classOf = (fields) => class Entry extends Schema.Class<Entry>("Entry")(fields) {}
 
 /** Each takes the largest amount and further fields. It returns the Schemas, and a step that throws for a larger amount. */
@@ -38,7 +39,7 @@ const release = (place, limit, more = {}) => {
     result,
     state,
     initial: [],
-    apply: (all, text) => Either.getOrElse(Either.try(() => step(all, Number(text) || 1)), () => [all, undefined])
+    apply: (all, text) => Result.getOrElse(Result.try(() => step(all, Number(text) || 1)), () => [all, undefined])
   })
 }
 
@@ -61,7 +62,7 @@ for (const [name, place] of Object.entries(places)) {
     function*(nodes) {
       yield* nodes.startAll(() => release(place, 9))
       const entries = nodes.at("a").propose("5").pipe(
-        Effect.zipRight(Effect.delay(nodes.at("a").status, 2_000)),
+        Effect.andThen(Effect.delay(nodes.at("a").status, 2_000)),
         Effect.map(({ applied }) => applied)
       )
       const before = yield* entries
@@ -88,7 +89,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     story(`stored votes keep a narrower filter on ${name} from losing a value`, function*(nodes) {
       const earlier = votingAlways(members)
       yield* nodes.startAll(() => release(place, 99))
-      yield* Effect.zipRight(nodes.at("a").propose("50"), Effect.sleep(500))
+      yield* Effect.andThen(nodes.at("a").propose("50"), Effect.sleep(500))
       yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
       earlier.clear()
       yield* nodes.newNetwork ?? Effect.void
@@ -106,7 +107,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
       votingAlways(["a"])
       const place = places["a field"]
       yield* nodes.startAll(() => release(place, limit))
-      yield* Effect.zipRight(nodes.restart("c", release(place, next)), Effect.sleep(1_000))
+      yield* Effect.andThen(nodes.restart("c", release(place, next)), Effect.sleep(1_000))
       yield* nodes.at("a").propose("50")
       expect(Object.keys(yield* nodes.stopped)).toEqual(["c"])
       yield* nodes.restart("c", release(place, limit))
@@ -119,7 +120,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     yield* nodes.startAll(() => machine)
     for (const node of members) {
       earlier.delete(node)
-      yield* Effect.zipRight(nodes.restart(node, machine), Effect.sleep(1_000))
+      yield* Effect.andThen(nodes.restart(node, machine), Effect.sleep(1_000))
       yield* Effect.forEach(members, (one, i) => nodes.at(one).propose(String(i + 2)), { concurrency: "unbounded" })
     }
     const states = yield* Effect.forEach(members, (node) => nodes.at(node).read((all) => all.map((one) => one.amount)))
@@ -143,7 +144,10 @@ afterEach(() => void vi.unstubAllEnvs().restoreAllMocks())
 storyOn("Raft")(
   "a new default rolls with the token, although the instances of the two releases differ",
   function*(nodes) {
-    const tier = Schema.optionalWith(Schema.Int, { default: () => 7 })
+    const tier = Schema.Int.pipe(
+      Schema.withDecodingDefaultType(Effect.succeed(7)),
+      Schema.withConstructorDefault(Effect.succeed(7))
+    )
     const [before, after] = [{}, { tier }].map((more) => release(places["a field"], 9, more))
     acceptClasses(before, after)
     yield* Effect.all([nodes.startAll(() => before), nodes.restart("c", after), Effect.sleep(1_000)])
@@ -162,13 +166,13 @@ describe("the measure of the filtered values", () => {
     numbers: [Schema.Array(amount), (all) => all],
     "a list": [Schema.Array(Schema.Number).pipe(any), (all) => all],
     structs: [Schema.Array(Schema.Struct({ amount })), (all) => all.map((one) => ({ amount: one }))],
-    "a HashMap": [Schema.HashMap({ key: Schema.Int, value: amount }), (all) => HashMap.fromIterable(all.entries())],
-    "a record": [Schema.Record({ key: Schema.String, value: amount }), (all) => ({ ...all })],
+    "a HashMap": [Schema.HashMap(Schema.Int, amount), (all) => HashMap.fromIterable(all.entries())],
+    "a record": [Schema.Record(Schema.String, amount), (all) => ({ ...all })],
     dates: [Schema.Array(Schema.Date.pipe(any)), (all) => all.map((one) => new Date(one))],
     decimals: [Schema.Array(Schema.BigDecimal.pipe(any)), (all) => all.map((one) => BigDecimal.make(BigInt(one), 2))],
     "shared instances": [Schema.Array(Inner), (all) => all.map((one) => inner[Math.min(one, 20)])],
     keys: [
-      Schema.Record({ key: Schema.String, value: Schema.Array(amount) }),
+      Schema.Record(Schema.String, Schema.Array(amount)),
       (all) => Object.fromEntries(all.map((one, i) => [`${one} ${i}`, []]))
     ],
     "plain data": [Schema.Unknown.pipe(any), (all) => ({ all })]
@@ -200,10 +204,10 @@ describe("the measure of the filtered values", () => {
 
   const Key = Schema.Class("Key")({ id: Schema.Int })
   const Holding = classOf({ id: Schema.Int, amount })
-  const byName = (value) => Schema.Record({ key: Schema.String, value })
+  const byName = (value) => Schema.Record(Schema.String, value)
   const holders = {
     "a map with objects as keys": [
-      Schema.HashMap({ key: Key, value: Inner }),
+      Schema.HashMap(Key, Inner),
       (all) => HashMap.fromIterable(all.map((one, id) => [new Key({ id }), new Inner({ amount: one })]))
     ],
     "a set": [
@@ -223,7 +227,9 @@ describe("the measure of the filtered values", () => {
   it("stays the same if the bytes within another type change", () => {
     const sums = [{}, note].map((more) => {
       const Entry = classOf({ ...more, amount })
-      const codec = Codec.fromSchema(Schema.Exit({ success: Entry, failure: Schema.String, defect: Schema.Defect }))
+      const codec = Codec.fromSchema(
+        OldSchema.Exit({ success: Entry, failure: Schema.String, defect: Schema.Defect() })
+      )
       return [5, 50].map((one) => valueChangeOf(codec, Exit.succeed(new Entry({ amount: one })), nothing))
     })
     expect([sums[1], new Set(sums[0]).size]).toEqual([sums[0], 2])

@@ -9,7 +9,7 @@ import { acceptClasses, foundations, refusalOf, storyOn } from "./mixedClusters.
 const places = {
   "as the state": [(one) => one, (one) => one, (one) => one],
   "in a HashMap": [
-    (value) => Schema.HashMap({ key: Schema.String, value }),
+    (value) => Schema.HashMap(Schema.String, value),
     (one) => HashMap.make(["only", one]),
     (map) => Option.getOrThrow(HashMap.get(map, "only"))
   ]
@@ -19,7 +19,7 @@ const places = {
 const release = (value, [schemaOf, wrap, unwrap] = places["as the state"], version = 1) => {
   class Account extends Schema.Class<Account>("Account")({ count: Schema.Int, value }) {}
   return ReplicatedStateMachine.machine("account", {
-    command: Schema.Union(Schema.String, Schema.Number),
+    command: Schema.Union([Schema.String, Schema.Number]),
     result: Schema.Int,
     state: schemaOf(Account),
     initial: wrap(new Account({ count: 0, value: 1 })),
@@ -31,8 +31,8 @@ const release = (value, [schemaOf, wrap, unwrap] = places["as the state"], versi
     }
   })
 }
-const upTo = (limit) => Schema.Number.pipe(Schema.between(0, limit))
-const edits = { range: [upTo(9), upTo(99)], literal: [Schema.Literal(1, 2), Schema.Literal(1, 2, 50)] }
+const upTo = (limit) => Schema.Number.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: limit })))
+const edits = { range: [upTo(9), upTo(99)], literal: [Schema.Literals([1, 2]), Schema.Literals([1, 2, 50])] }
 
 const isExecuted = (replica, command) =>
   Effect.map(Effect.exit(replica.propose(command, { timeout: 20_000 })), Exit.isSuccess)
@@ -49,7 +49,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 
   story("a value of a wider range fails at the upgraded member too, if the others refuse it", function*(nodes) {
     yield* nodes.startAll(() => narrow)
-    yield* Effect.zipRight(nodes.restart("c", wide), Effect.sleep(1_000))
+    yield* Effect.andThen(nodes.restart("c", wide), Effect.sleep(1_000))
     expect(yield* isExecuted(nodes.at("a"), 50)).toBe(false)
     // a PBFT member does not follow
     const stopped = Object.keys(yield* nodes.stopped)
@@ -88,8 +88,8 @@ for (const foundation of ["Raft", "PBFT"]) {
   for (const [name, values] of Object.entries(edits)) {
     story(`a narrower ${name} does not fail a command that was acknowledged before a kill`, function*(nodes) {
       const [narrow, wide] = values.map((value) => release(value))
-      yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.deploy(wide))
-      yield* Effect.zipRight(Effect.delay(nodes.at("a").propose(50), 11_000), Effect.delay(nodes.kill("c"), 500))
+      yield* Effect.andThen(nodes.startAll(() => narrow), nodes.deploy(wide))
+      yield* Effect.andThen(Effect.delay(nodes.at("a").propose(50), 11_000), Effect.delay(nodes.kill("c"), 500))
       expect(yield* refusalOf(nodes, "c", narrow)).toContain("proposed under a wider Schema")
       yield* nodes.restart("c", wide)
       expect(yield* valuesAt(nodes, members)).toEqual(members.map(() => 50))
@@ -113,7 +113,7 @@ const counting = (fields, validate) =>
     apply: ({ count }, command) => [{ count: count + 1 }, validate(command)]
   })
 const Count = Schema.Struct({ count: Schema.Int })
-const Short = Schema.String.pipe(Schema.filter((text) => text.length < 3, { identifier: "Short" }))
+const Short = Schema.String.pipe(Schema.check(Schema.makeFilter((text) => text.length < 3, { identifier: "Short" })))
 
 const uses = {
   "the result": (text) => {
@@ -130,7 +130,7 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
   for (const [name, use] of Object.entries(uses)) {
     storyOn(foundation)(`a node without the filter of ${name} follows a failure that it has missed`, function*(nodes) {
       const countAt = (node) => nodes.at(node).read(({ count }) => count, { timeout: 20_000 })
-      yield* Effect.zipRight(nodes.startAll(() => use(Short)), Effect.suspend(() => nodes.stop("c")))
+      yield* Effect.andThen(nodes.startAll(() => use(Short)), Effect.suspend(() => nodes.stop("c")))
       const answers = yield* Effect.forEach(["x", "long", "y"], (command) => isExecuted(nodes.at("a"), command))
       yield* nodes.start("c", use(Schema.String))
       expect([answers, yield* countAt("c"), yield* nodes.stopped]).toEqual([[true, false, true], 5, {}])
@@ -144,8 +144,8 @@ storyOn("Raft")(
   "a failure that both releases share does not keep a node from going back after a kill",
   function*(nodes) {
     const [narrow, wide] = edits.range.map((value) => release(value))
-    yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.deploy(wide))
-    yield* Effect.zipRight(Effect.delay(isExecuted(nodes.at("a"), 500), 11_000), Effect.delay(nodes.kill("c"), 500))
+    yield* Effect.andThen(nodes.startAll(() => narrow), nodes.deploy(wide))
+    yield* Effect.andThen(Effect.delay(isExecuted(nodes.at("a"), 500), 11_000), Effect.delay(nodes.kill("c"), 500))
     expect([yield* refusalOf(nodes, "c", narrow), yield* valuesAt(nodes, ["c"])]).toEqual([undefined, [1]])
   }
 )
@@ -168,7 +168,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     storyOn(foundation)(
       `law: through restarts with ${edit}, the state has what succeeded and nothing that failed`,
       function*(nodes) {
-        const pick = (all) => Effect.map(Random.nextIntBetween(0, all.length), (i) => all[i])
+        const pick = (all) => Effect.map(Random.nextIntBetween(0, all.length, { halfOpen: true }), (i) => all[i])
         const [first, next, executed, failed] = [collecting(5), collecting(limit), new Map(), []]
         acceptClasses(first, next)
         let last = 0
@@ -179,7 +179,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
           else if (Cause.squash(exit.cause)._tag !== "OutcomeUnknown") failed.push(id)
         })
         yield* Effect.forEach(members, (node) => nodes.start(node, first))
-        const load = yield* Effect.fork(Effect.forever(Effect.delay(Effect.fork(call), 70)))
+        const load = yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.forkChild(call), 70)))
         for (const node of [yield* pick(members), ...members]) {
           yield* Effect.delay(
             yield* pick([nodes.stop(node), foundation === "a shared log" ? nodes.stop(node) : nodes.kill(node)]),
@@ -223,9 +223,9 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
     yield* nodes.startAll(() => narrow)
     const [leader, proposer, upgraded] = yield* followersIn(nodes)
     nodes.link.delay = (from, to) => from === proposer || to === proposer ? Infinity : 5
-    const call = yield* Effect.fork(isExecuted(nodes.at(proposer), 50))
+    const call = yield* Effect.forkChild(isExecuted(nodes.at(proposer), 50))
     yield* Effect.all([Effect.delay(nodes.kill(upgraded), 10), nodes.start(upgraded, wide), Effect.sleep(1_000)])
-    yield* Effect.zipRight(nodes.at(leader).transferLeadership({ to: upgraded }), Effect.sleep(200))
+    yield* Effect.andThen(nodes.at(leader).transferLeadership({ to: upgraded }), Effect.sleep(200))
     nodes.link.delay = () => 5
     expect([yield* Fiber.join(call), yield* nodes.stopped, yield* valuesAt(nodes, members)]).toEqual([false, {}, [
       1,
@@ -235,7 +235,8 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   })
 }
 
-const Small = (limit) => Schema.Number.pipe(Schema.filter((value) => value < limit, { identifier: "Small" }))
+const Small = (limit) =>
+  Schema.Number.pipe(Schema.check(Schema.makeFilter((value) => value < limit, { identifier: "Small" })))
 
 storyOn("Raft")(
   "a node whose `make` has narrowed under its identifier erases no command at the others",

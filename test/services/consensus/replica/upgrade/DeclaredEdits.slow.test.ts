@@ -10,11 +10,12 @@ import { digestOf } from "synod/services/consensus/internal/replica/divergence/d
 import { nameOf } from "synod/services/consensus/internal/shared-log/name"
 import * as MachineChange from "synod/services/MachineChange"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
+import * as OldLogger from "../../../../old/Logger.js"
 import { inSoak } from "../../../../scale.js"
 import { foundation } from "../../../foundations.js"
 import { going, id } from "../../../support.js"
 
-const { Array: List, Int, String, Struct, optional, optionalWith } = Schema
+const { Array: List, Int, String, optional } = Schema
 
 type Edits = Pick<ReplicatedStateMachine.Definition<never, never, never, never, never, never>, "removed" | "renamed">
 
@@ -23,14 +24,16 @@ const cart = (fields: Schema.Struct.Fields, initial: object = {}, edits: Edits =
   ReplicatedStateMachine.machine<object, string, void, unknown, string, void>("cart", {
     command: String,
     result: Schema.Void,
-    state: Schema.make(Struct({ items: Int, ...fields }).ast),
+    state: Schema.make(Schema.Struct({ items: Int, ...fields }).ast),
     initial: { items: 0, ...initial },
     ...edits,
     apply: (state, json) => [{ ...state, ...JSON.parse(json) }, undefined]
   })
 
 const [plain, withCredit, hotfix] = [cart({}), cart({ credit: optional(Int) }), cart({ note: optional(String) })]
-const balance = { balance: optionalWith(Int, { default: () => 0 }) }
+const balance = {
+  balance: Int.pipe(Schema.withDecodingDefaultType(Effect.succeed(0)), Schema.withConstructorDefault(Effect.succeed(0)))
+}
 
 type Replica = ReplicatedStateMachine.Replica<object, string, void>
 const set = (replica: Replica, change: object) => replica.propose(JSON.stringify(change))
@@ -44,10 +47,10 @@ const refusalOf = <A, E>(starting: Effect.Effect<A, E>) => Effect.map(Effect.fli
 /** Runs a test with the warnings of its nodes. */
 const logging = <A, E, R>(test: (warnings: Array<string>) => Effect.Effect<A, E, R>) => {
   const warnings: Array<string> = []
-  const logger = Logger.make(({ logLevel, message }) => {
+  const logger = OldLogger.make(({ logLevel, message }) => {
     if (logLevel.label === "WARN" && /state: |result: /.test(`${message}`)) warnings.push(`${message}`)
   })
-  return going(Effect.provide(test(warnings), Logger.replace(Logger.defaultLogger, logger)))
+  return going(Effect.provide(test(warnings), Logger.layer([logger])))
 }
 
 afterEach(() => void vi.unstubAllEnvs())
@@ -59,7 +62,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       yield* set(yield* start("a", withCredit), { credit: 500 })
     }))
 
-  it.scoped("a hotfix is refused with the remedy, and loses nothing", () =>
+  it.effect("a hotfix is refused with the remedy, and loses nothing", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start } = yield* stored
@@ -73,7 +76,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped("a rollback that would lose values is refused with the remedy", () =>
+  it.effect("a rollback that would lose values is refused with the remedy", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start } = yield* stored
@@ -82,18 +85,32 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped("a hotfix is also refused for a value that equals the default of its field", () =>
+  it.effect("a hotfix is also refused for a value that equals the default of its field", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start } = yield* stored
-        yield* set(yield* start("a", cart({ credit: optionalWith(Int, { default: () => 5 }) }, { credit: 5 })), {
-          credit: 5
-        })
+        yield* set(
+          yield* start(
+            "a",
+            cart(
+              {
+                credit: Int.pipe(
+                  Schema.withDecodingDefaultType(Effect.succeed(5)),
+                  Schema.withConstructorDefault(Effect.succeed(5))
+                )
+              },
+              { credit: 5 }
+            )
+          ),
+          {
+            credit: 5
+          }
+        )
         assert.include(yield* refusalOf(start("a", hotfix)), "state has credit")
       })
     ))
 
-  it.scoped("a declared removal deletes the field, also if an earlier release had the same Schema", () =>
+  it.effect("a declared removal deletes the field, also if an earlier release had the same Schema", () =>
     logging((warnings) =>
       Effect.gen(function*() {
         const replica = yield* (yield* stored).start("a", cart({}, {}, { removed: ["credit"] }))
@@ -109,7 +126,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       yield* set(yield* start("a", withCredit), { credit: 500 })
     }))
 
-  it.scoped("a node does not go back to the removal of a field that has returned since", () =>
+  it.effect("a node does not go back to the removal of a field that has returned since", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start } = yield* returned
@@ -119,7 +136,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped("a hotfix of that removal is refused", () =>
+  it.effect("a hotfix of that removal is refused", () =>
     logging(() =>
       Effect.gen(function*() {
         const refusal = yield* refusalOf((yield* returned).start("a", cart({ note: optional(String) }, {}, removal)))
@@ -127,7 +144,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped("a second line for the name deletes the returned field", () =>
+  it.effect("a second line for the name deletes the returned field", () =>
     logging((warnings) =>
       Effect.gen(function*() {
         const replica = yield* (yield* returned).start("a", cart({}, {}, { removed: ["credit", "credit"] }))
@@ -135,7 +152,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped("a hotfix of a removal is refused if the field has returned with its first Schemas", () =>
+  it.effect("a hotfix of a removal is refused if the field has returned with its first Schemas", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start } = yield* stored
@@ -148,7 +165,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped("a node does not go back to a rename whose former name has returned", () =>
+  it.effect("a node does not go back to a rename whose former name has returned", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start } = yield* foundation(kind, ["a"])
@@ -164,7 +181,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped(
+  it.effect(
     "a removal that runs a second time is refused",
     () =>
       logging(() =>
@@ -177,7 +194,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       )
   )
 
-  it.scoped("a renamed field keeps its value, and its declaration can be removed after one start", () =>
+  it.effect("a renamed field keeps its value, and its declaration can be removed after one start", () =>
     logging((warnings) =>
       Effect.gen(function*() {
         const { start } = yield* stored
@@ -188,7 +205,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped("a hotfix is refused after a kill", () =>
+  it.effect("a hotfix is refused after a kill", () =>
     logging(() =>
       Effect.gen(function*() {
         const { crash, start } = yield* stored
@@ -204,7 +221,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       ? Effect.flatMap(starting, snapshotProblemOf)
       : Effect.map(Effect.flip(starting), (error) => `${error}`)
 
-  it.scoped("after a kill and a rollback, the later release still has the values", () =>
+  it.effect("after a kill and a rollback, the later release still has the values", () =>
     logging(() =>
       Effect.gen(function*() {
         const { crash, start } = yield* stored
@@ -217,7 +234,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })
     ))
 
-  it.scoped("a token accepts the loss of one rollback after a kill, and of no later one", () =>
+  it.effect("a token accepts the loss of one rollback after a kill, and of no later one", () =>
     logging((warnings) =>
       Effect.gen(function*() {
         const { crash, start } = yield* stored
@@ -240,7 +257,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
 describe("in a cluster", () => {
   const nodes = ["a", "b", "c"]
 
-  it.scoped.each(["Raft", "a shared log"] as const)(
+  it.effect.each(["Raft", "a shared log"] as const)(
     "nodes go back one by one between commands that store no new field, over %s",
     (kind) =>
       logging(() =>
@@ -260,7 +277,7 @@ describe("in a cluster", () => {
       )
   )
 
-  it.scoped("a node on a shared log goes back while the node that has written the last commands runs", () =>
+  it.effect("a node on a shared log goes back while the node that has written the last commands runs", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start, stop } = yield* foundation("a shared log", nodes)
@@ -271,7 +288,7 @@ describe("in a cluster", () => {
       })
     ))
 
-  it.scoped("the snapshots of an earlier release erase no field from a shared log", () =>
+  it.effect("the snapshots of an earlier release erase no field from a shared log", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start, stop } = yield* foundation("a shared log", nodes, { snapshotEvery: 2 })
@@ -290,7 +307,7 @@ describe("in a cluster", () => {
     const rewarding = ReplicatedStateMachine.machine<object, string, void, unknown, string, void>("cart", {
       command: String,
       result: Schema.Void,
-      state: Schema.make(Struct({ items: Int, credit: optional(Int) }).ast),
+      state: Schema.make(Schema.Struct({ items: Int, credit: optional(Int) }).ast),
       initial: { items: 0 },
       apply: (
         state,
@@ -306,7 +323,7 @@ describe("in a cluster", () => {
       return { ...cluster, a, b }
     })
 
-    it.scoped.each(["stop", "crash"] as const)(
+    it.effect.each(["stop", "crash"] as const)(
       "keeps its values after a %s",
       (end) =>
         logging(() =>
@@ -325,7 +342,7 @@ describe("in a cluster", () => {
         )
     )
 
-    it.scoped("leaves no hold if it stops without values", () =>
+    it.effect("leaves no hold if it stops without values", () =>
       logging(() =>
         Effect.gen(function*() {
           const { a, start, stop } = yield* mixed
@@ -338,7 +355,7 @@ describe("in a cluster", () => {
       ))
   })
 
-  it.scoped("a dead canary stops no node on a shared log, and a snapshot without values ends the hold", () =>
+  it.effect("a dead canary stops no node on a shared log, and a snapshot without values ends the hold", () =>
     logging(() =>
       Effect.gen(function*() {
         const { crash, start, stop } = yield* foundation("a shared log", nodes)
@@ -355,7 +372,7 @@ describe("in a cluster", () => {
       })
     ))
 
-  it.scoped.each(["Raft", "Multi-Paxos"] as const)(
+  it.effect.each(["Raft", "Multi-Paxos"] as const)(
     "a clean stop allows a rollback although the log goes on after its snapshot, over %s",
     (kind) =>
       logging(() =>
@@ -374,7 +391,7 @@ describe("in a cluster", () => {
       )
   )
 
-  it.scoped("a clean stop does not excuse the commands that a node has not applied since a kill", () =>
+  it.effect("a clean stop does not excuse the commands that a node has not applied since a kill", () =>
     logging(() =>
       Effect.gen(function*() {
         const { crash, start } = yield* foundation("Raft", nodes)
@@ -389,14 +406,14 @@ describe("in a cluster", () => {
       })
     ))
 
-  it.scoped("nodes rename a field one by one and go back, also one that needs a snapshot", () =>
+  it.effect("nodes rename a field one by one and go back, also one that needs a snapshot", () =>
     logging((warnings) =>
       Effect.gen(function*() {
         const release = (name: string, edits?: Edits) =>
           ReplicatedStateMachine.machine<Record<string, number>, number, number, unknown, number, number>("cart", {
             command: Int,
             result: Int,
-            state: Schema.make(Struct({ [name]: Int }).ast),
+            state: Schema.make(Schema.Struct({ [name]: Int }).ast),
             initial: { [name]: 0 },
             ...edits,
             apply: (state, by) => [{ [name]: state[name]! + by }, state[name]! + by]
@@ -429,7 +446,9 @@ describe.each([["whole", Infinity], ["in pages", 256]])("a map that is stored %s
     Codec.combine<readonly [number, PersistentMap<object>], readonly [number, PersistentMap<object>]>(
       [
         Codec.fromSchema(Int),
-        Codec.persistentMap(Codec.fromSchema(Schema.make<object>(Struct({ lines: List(Struct(fields)) }).ast)))
+        Codec.persistentMap(
+          Codec.fromSchema(Schema.make<object>(Schema.Struct({ lines: List(Schema.Struct(fields)) }).ast))
+        )
       ],
       (state) => state,
       (...state) => state
@@ -455,7 +474,7 @@ describe.each([["whole", Infinity], ["in pages", 256]])("a map that is stored %s
     ({ start }) => Effect.flatMap(start("a", orders(first)), (replica) => replica.propose(2_000))
   )
 
-  it.scoped("follows the declarations for its values", () =>
+  it.effect("follows the declarations for its values", () =>
     logging((warnings) =>
       Effect.gen(function*() {
         const edited = orders({ quantity: Int }, { removed: ["lines.note"], renamed: { "lines.qty": "quantity" } })
@@ -465,7 +484,7 @@ describe.each([["whole", Infinity], ["in pages", 256]])("a map that is stored %s
       })
     ))
 
-  it.scoped("loses no field of its values without a declaration", () =>
+  it.effect("loses no field of its values without a declaration", () =>
     logging(() =>
       Effect.gen(function*() {
         const { start } = yield* filled
@@ -476,7 +495,7 @@ describe.each([["whole", Infinity], ["in pages", 256]])("a map that is stored %s
     ))
 })
 
-it.scoped.each(["Raft", "a shared log"] as const)(
+it.effect.each(["Raft", "a shared log"] as const)(
   "a state that an earlier version has kept is readable, over %s",
   (kind) =>
     going(Effect.gen(function*() {

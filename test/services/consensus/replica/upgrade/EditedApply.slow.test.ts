@@ -39,14 +39,16 @@ const silent = (fee) =>
   })
 
 const filtered = (limit) => {
-  const Small = Schema.Int.pipe(Schema.filter((n) => n <= limit, { identifier: "Small" }))
+  const Small = Schema.Int.pipe(Schema.check(Schema.makeFilter((n) => n <= limit, { identifier: "Small" })))
   return account((total, amount) => [Small.make(total + amount), total + amount], { state: Small })
 }
 
 /** `apply` does not call the filter. The replica does, when it checks the new state. */
 const capped = (limit) =>
   account(({ total }, amount) => [{ total: total + amount }, total + amount], {
-    state: Schema.Struct({ total: Schema.Int.pipe(Schema.filter((n) => n <= limit, { identifier: "Capped" })) }),
+    state: Schema.Struct({
+      total: Schema.Int.pipe(Schema.check(Schema.makeFilter((n) => n <= limit, { identifier: "Capped" })))
+    }),
     initial: { total: 0 }
   })
 
@@ -76,7 +78,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
       yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
       const failures = {}
       yield* each((node) =>
-        Effect.catchAll(nodes.start(node, release), (error) => Effect.sync(() => failures[node] = String(error)))
+        Effect.catch(nodes.start(node, release), (error) => Effect.sync(() => failures[node] = String(error)))
       )
       return { ...yield* nodes.stopped, ...failures }
     })
@@ -104,7 +106,15 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     yield* Effect.sleep(200)
     const later = foundation === "PBFT"
       ? withFields({})
-      : withFields({ notes: Schema.optionalWith(Schema.Int, { default: () => 7 }) }, { notes: 7 })
+      : withFields(
+        {
+          notes: Schema.Int.pipe(
+            Schema.withDecodingDefaultType(Effect.succeed(7)),
+            Schema.withConstructorDefault(Effect.succeed(7))
+          )
+        },
+        { notes: 7 }
+      )
     expect(yield* restarted(nodes, later)).toEqual({})
     expect(yield* nodes.at("b").propose(1)).toBe(201)
   })
@@ -155,7 +165,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
     yield* Effect.delay(nodes.stop("c"), 1_000)
     for (const _ of [1, 2]) yield* nodes.at("a").propose(100)
     yield* Effect.sleep(2_000)
-    const read = Effect.zipRight(nodes.start("c", charging(() => 5)), reading(nodes, "c"))
+    const read = Effect.andThen(nodes.start("c", charging(() => 5)), reading(nodes, "c"))
     expect(yield* Effect.isSuccess(read)).toBe(false)
     expect(Object.keys(yield* nodes.stopped)).toEqual(["c"])
     yield* nodes.restart("c", charging(() => 0))
@@ -209,7 +219,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
   const killedAfterAnswer = (nodes, isOneLacking = false) =>
     Effect.gen(function*() {
       yield* each((node) => nodes.start(node, doubling(1)))
-      yield* Effect.zipRight(nodes.at("a").propose(0), Effect.sleep(2_000))
+      yield* Effect.andThen(nodes.at("a").propose(0), Effect.sleep(2_000))
       const { leader } = yield* nodes.at("a").status
       const followers = members.filter((node) => node !== leader)
       nodes.link.delay = (from, to, { entries }) =>
@@ -226,7 +236,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
       const { followers, leader } = yield* killedAfterAnswer(nodes, isOneLacking)
       for (const node of followers) yield* nodes.start(node, doubling(2))
       const read = (node) => Effect.option(nodes.at(node).read((total) => total, { timeout: 15_000 }))
-      const reads = yield* Effect.fork(Effect.forEach(followers, read, { concurrency: "unbounded" }))
+      const reads = yield* Effect.forkChild(Effect.forEach(followers, read, { concurrency: "unbounded" }))
       yield* Effect.delay(nodes.start(leader, doubling(2)), lateMillis)
       expect(yield* Fiber.join(reads)).toEqual([Option.none(), Option.none()])
       expect(Object.values(yield* nodes.stopped).join()).toContain("give other results than when they were confirmed")
@@ -242,7 +252,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
   })
 
   story("a majority that has all digests does not wait for the others", function*(nodes) {
-    yield* Effect.zipRight(deposited(nodes, () => first), Effect.sleep(200))
+    yield* Effect.andThen(deposited(nodes, () => first), Effect.sleep(200))
     yield* Effect.forEach(members, nodes.kill, { concurrency: "unbounded" })
     for (const node of ["a", "b"]) yield* nodes.start(node, first)
     expect(yield* reading(nodes, "a")).toBe(200)

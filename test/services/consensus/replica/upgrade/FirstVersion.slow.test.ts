@@ -34,7 +34,7 @@ const refusalOf = <E>(start: Effect.Effect<Account, E>) =>
   })
 
 describe.each(["Raft", "Multi-Paxos", "a shared log", "PBFT"] as const)("a new cluster on %s", (kind) => {
-  it.scoped.each(["stop", "crash"] as const)(
+  it.effect.each(["stop", "crash"] as const)(
     "has its `minVersion` after a %s",
     (end) =>
       quiet(going(Effect.gen(function*() {
@@ -51,7 +51,7 @@ describe.each(["Raft", "Multi-Paxos", "a shared log", "PBFT"] as const)("a new c
 })
 
 describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as const)("a new cluster on %s", (kind) => {
-  it.scoped("keeps its version without a command", () =>
+  it.effect("keeps its version without a command", () =>
     quiet(going(Effect.gen(function*() {
       const { start } = yield* foundation(kind, ["a"])
       yield* sumAt(yield* start("a", cents))
@@ -60,7 +60,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       assert.strictEqual(yield* sumAt(next), 507)
     }))))
 
-  it.scoped.each([1, 3, ...inSoak(2, 4, 5, 6)])(
+  it.effect.each([1, 3, ...inSoak(2, 4, 5, 6)])(
     "agrees in mix %i of the releases with and without the migration",
     (mix) =>
       quiet(going(Effect.gen(function*() {
@@ -72,7 +72,7 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })))
   )
 
-  it.scoped.each([0, 1, 2])(
+  it.effect.each([0, 1, 2])(
     "stops the members that lack its version, if member %i has the later one",
     (later) =>
       quiet(going(Effect.gen(function*() {

@@ -8,7 +8,7 @@ import { isSoak } from "../../../../scale.js"
 import { type Foundation, foundation } from "../../../foundations.js"
 import { going, id, quiet } from "../../../support.js"
 
-const { Int, String, Struct, optionalWith } = Schema
+const { Int, String } = Schema
 
 type State = Record<string, number>
 type Replica = ReplicatedStateMachine.Replica<State, readonly [string, number], void>
@@ -18,10 +18,22 @@ const wallet = (fields: ReadonlyArray<string>, removed?: ReadonlyArray<string>) 
   ReplicatedStateMachine.machine<State, readonly [string, number], void, unknown, readonly [string, number], void>(
     "wallet",
     {
-      command: Schema.Tuple(String, Int),
+      command: Schema.Tuple([String, Int]),
       result: Schema.Void,
       state: Schema.make(
-        Struct(Object.fromEntries(fields.map((name) => [name, optionalWith(Int, { default: () => 0 })]))).ast
+        Schema.Struct(
+          Object.fromEntries(
+            fields.map((
+              name
+            ) => [
+              name,
+              Int.pipe(
+                Schema.withDecodingDefaultType(Effect.succeed(0)),
+                Schema.withConstructorDefault(Effect.succeed(0))
+              )
+            ])
+          )
+        ).ast
       ),
       initial: Object.fromEntries(fields.map((name) => [name, 0])),
       removed,
@@ -52,7 +64,7 @@ const cluster = (kind: Foundation, options?: Parameters<typeof foundation>[2]) =
   })
 
 const test = <E>(name: string, body: () => Effect.Effect<void, E, Scope.Scope>) =>
-  it.scoped(name, () => going(quiet(body())))
+  it.effect(name, () => going(quiet(body())))
 
 describe.each(["Raft", "Multi-Paxos"] as const)("a hotfix that lacks a field, over %s", (kind) => {
   // the algorithms share this logic, so outside a soak they divide the cases between them
@@ -64,7 +76,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a hotfix that lacks a field, ov
       Effect.gen(function*() {
         const { replicas: [, b], start, ...ground } = yield* cluster(kind)
         // a command after the snapshot that the upgrade has caused, which the disk of `a` has
-        yield* Effect.zipRight(Effect.delay(b!.propose(["credit", 0]), "2 seconds"), Effect.sleep(200))
+        yield* Effect.andThen(Effect.delay(b!.propose(["credit", 0]), "2 seconds"), Effect.sleep(200))
         yield* ground[end]("a")
         for (let i = 0; i < 2; i++) {
           assert.match(`${yield* Effect.flip(start("a", hot))}`, /(stored|state has) credit.*keep it in the Schema/)

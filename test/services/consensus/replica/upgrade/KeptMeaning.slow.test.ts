@@ -2,8 +2,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Choice from "synod/core/Choice"
 import { PersistentMap } from "synod/core/PersistentMap"
@@ -16,14 +16,14 @@ import { inSoak } from "../../../../scale.js"
 import { going, quiet } from "../../../support.js"
 import { cluster, memory, names } from "./upgrades.js"
 
-const { Int, Struct } = Schema
+const { Int } = Schema
 
 type Values = Codec.Codec<unknown>
 type State = PersistentMap<unknown>
 type Machine = ReplicatedStateMachine.Machine<State, number, number>
 type Replica = ReplicatedStateMachine.Replica<State, number, number>
 
-const valuesOf = (schema: Schema.Schema.AnyNoContext): Values => Codec.fromSchema<unknown, unknown>(schema)
+const valuesOf = (schema: Schema.Codec<unknown, unknown>): Values => Codec.fromSchema<unknown, unknown>(schema)
 const byHand: Codec.Codec<number> = { encode: (n, writer) => writer.u32(n), decode: (reader) => reader.u32() }
 
 /** The codecs of a map that users can build from the codec of its values. */
@@ -82,7 +82,7 @@ const sizes = { whole: 1 << 30, "in pages": 100 }
 describe("a start does what the check says, and keeps each value", () => {
   Object.entries(forms).forEach(([form, codecOf], f) => {
     Object.entries(sizes).forEach(([size, bytes], s) =>
-      it.scoped(`of ${form}, ${size}`, () =>
+      it.effect(`of ${form}, ${size}`, () =>
         going(Effect.forEach([1, ...inSoak(2, 3, 4)], (round) =>
           Effect.gen(function*() {
             const choice = Choice.random(100 * f + 10 * s + round)
@@ -95,21 +95,21 @@ describe("a start does what the check says, and keeps each value", () => {
             const start = yield* disk(bytes)
             const written = yield* start(
               before,
-              (replica) => Effect.zipRight(replica.propose(keys), contentOf(replica))
+              (replica) => Effect.andThen(replica.propose(keys), contentOf(replica))
             )
-            const found = yield* Effect.either(
+            const found = yield* Effect.result(
               start(after, (replica) => Effect.tap(contentOf(replica), replica.propose(1)))
             )
-            assert.strictEqual(MachineChange.check(before, after)._tag === "Unsafe", Either.isLeft(found), edit.name)
-            assert.strictEqual(Either.isLeft(found), edit.losses > 0, edit.name)
-            if (Either.isLeft(found)) {
-              assert.strictEqual(found.left._tag, "RecoveryFailed", edit.name)
-              assert.include(found.left.message, "state", edit.name)
+            assert.strictEqual(MachineChange.check(before, after)._tag === "Unsafe", Result.isFailure(found), edit.name)
+            assert.strictEqual(Result.isFailure(found), edit.losses > 0, edit.name)
+            if (Result.isFailure(found)) {
+              assert.strictEqual(found.failure._tag, "RecoveryFailed", edit.name)
+              assert.include(found.failure.message, "state", edit.name)
               return assert.deepStrictEqual(yield* start(before, contentOf), written, edit.name)
             }
-            assert.deepStrictEqual(found.right, contentIf((value) => expected(edit, value)), edit.name)
+            assert.deepStrictEqual(found.success, contentIf((value) => expected(edit, value)), edit.name)
             // the image after one command shares no page with the old layout
-            assert.deepStrictEqual(yield* start(after, contentOf), found.right, edit.name)
+            assert.deepStrictEqual(yield* start(after, contentOf), found.success, edit.name)
           }))))
     )
   })
@@ -137,7 +137,7 @@ describe("the parts of a combination with equal Schemas", () => {
   }
 
   for (const [size, pagedImageBytes] of Object.entries(sizes)) {
-    it.scoped(`may be renamed, but must not change places, ${size}`, () =>
+    it.effect(`may be renamed, but must not change places, ${size}`, () =>
       going(Effect.gen(function*() {
         const start = yield* disk(pagedImageBytes)
         const stockIn = (machine: Machine) => start(machine, (replica) => replica.propose(1))
@@ -153,16 +153,19 @@ describe("the parts of a combination with equal Schemas", () => {
 })
 
 const account = { balance: 100, debt: 5 }
-const [earlier, later] = [Struct({ balance: Int, debt: Int }), Struct({ debt: Int, balance: Int })]
+const [earlier, later] = [Schema.Struct({ balance: Int, debt: Int }), Schema.Struct({ debt: Int, balance: Int })]
   .map((schema) => machineOf(Codec.persistentMap(valuesOf(schema)), () => account)) as [Machine, Machine]
 const accounts = Array.from({ length: keys }, () => account)
 
 describe("a map whose values are edited", () => {
-  it.scoped("is translated if each value has a page of its own", () =>
+  it.effect("is translated if each value has a page of its own", () =>
     going(Effect.gen(function*() {
       const start = yield* disk(sizes["in pages"])
       const value = { id: 7, text: "a".repeat(5_000) }
-      const [before, after] = [Struct({ id: Int, text: Schema.String }), Struct({ text: Schema.String, id: Int })]
+      const [before, after] = [
+        Schema.Struct({ id: Int, text: Schema.String }),
+        Schema.Struct({ text: Schema.String, id: Int })
+      ]
         .map((schema) => machineOf(Codec.persistentMap(valuesOf(schema)), () => value))
       yield* start(before!, (replica) => replica.propose(40))
       yield* start(after!, (replica) => replica.propose(1))
@@ -170,7 +173,7 @@ describe("a map whose values are edited", () => {
     })))
 
   for (const [size, pagedImageBytes] of Object.entries(sizes)) {
-    it.scoped(`that was stored without a description gets that of the next start, ${size}`, () =>
+    it.effect(`that was stored without a description gets that of the next start, ${size}`, () =>
       going(Effect.gen(function*() {
         const start = yield* disk(pagedImageBytes)
         // with its own `decode` the codec has no description, as in version 0.2.0
@@ -182,7 +185,7 @@ describe("a map whose values are edited", () => {
         assert.deepStrictEqual(yield* start(later, contentOf), accounts)
       })))
 
-    it.scoped(`is opened although a stored value breaks a filter, ${size}`, () =>
+    it.effect(`is opened although a stored value breaks a filter, ${size}`, () =>
       going(Effect.gen(function*() {
         const start = yield* disk(pagedImageBytes)
         const broken = { balance: 0.5, debt: 5 }
@@ -191,7 +194,7 @@ describe("a map whose values are edited", () => {
         assert.deepStrictEqual(yield* start(later, contentOf), accounts.map(() => broken))
       })))
 
-    it.scoped(`reaches a member with other Schemas in a snapshot, ${size}`, () =>
+    it.effect(`reaches a member with other Schemas in a snapshot, ${size}`, () =>
       going(quiet(Effect.gen(function*() {
         const { ground } = yield* memory
         const nodes = yield* cluster<State, number, number>("Raft", ground, { pagedImageBytes, snapshotEvery: 4 })

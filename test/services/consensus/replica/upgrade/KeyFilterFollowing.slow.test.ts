@@ -70,7 +70,7 @@ const shapes = Object.entries({
   ...others,
   "in a class": { schemaOf: inClass, wrap: (record) => ({ record }), unwrap: ({ record }) => record },
   "in a HashMap": inside(
-    (value) => Schema.HashMap({ key: Schema.String, value }),
+    (value) => Schema.HashMap(Schema.String, value),
     (record) => HashMap.make(["only", record]),
     (map) => Option.getOrThrow(HashMap.get(map, "only"))
   ),
@@ -90,7 +90,7 @@ for (const [place, shape] of shapes) {
       yield* Effect.exit(at("a").propose("long"))
       const [keys] = yield* keysAt(["a"], shape)
       expect(keys.includes("long")).toBe(own === 9)
-      yield* Effect.zipRight(log.heal, Effect.sleep(3_000))
+      yield* Effect.andThen(log.heal, Effect.sleep(3_000))
       expect(yield* problemsOf(names)).toEqual([undefined, undefined, undefined])
       expect(yield* keysAt(names, shape)).toEqual([keys, keys, keys])
     })
@@ -105,7 +105,7 @@ for (const [place, shape] of shapes) {
     yield* restart("a", release(3, "Key", shape))
     // a new value of the key might belong to another record, and hide what a constructor has dropped
     expect(Exit.isSuccess(yield* Effect.exit(at("a").propose("long")))).toBe(false)
-    yield* Effect.zipRight(at("a").propose("b"), Effect.exit(at("a").propose("much too long")))
+    yield* Effect.andThen(at("a").propose("b"), Effect.exit(at("a").propose("much too long")))
     expect(yield* at("a").read(shape.unwrap)).toEqual({ a: 1, b: 1, long: 1 })
     yield* restart("a", release(3, "Key", shape))
     expect(yield* keysAt(["a"], shape)).toEqual([["a", "b", "long"]])
@@ -139,7 +139,7 @@ story(
         result: Schema.Int,
         state: Schema.Struct({
           keys: recordOf(keyOf(3)),
-          last: Schema.Union(Schema.Struct({ a: Schema.Int }), ...members)
+          last: Schema.Union([Schema.Struct({ a: Schema.Int }), ...members])
         }),
         initial: { keys: {}, last: { a: 0 } },
         apply: ({ keys }, key) => [{ keys, last: key === "long" ? { a: 1, long: 1 } : { a: 1 } }, 1]
@@ -165,7 +165,7 @@ it.sim(
         const { at, keysAt, start } = yield* onSharedLog()
         yield* Effect.forEach(names, (node) => start(node, node === "c" ? wide : narrow))
         yield* Effect.forEach(names, (node) => at(node).propose(node))
-        const watching = yield* Effect.fork(Stream.runHead(at("c").watch({ from: 4 })))
+        const watching = yield* Effect.forkChild(Stream.runHead(at("c").watch({ from: 4 })))
         for (let i = 0; i < 20; i++) expect(Exit.isSuccess(yield* Effect.exit(at("c").propose("long")))).toBe(false)
         yield* at("c").propose("d")
         expect(Option.getOrThrow(yield* Fiber.join(watching)).command).toBe("d")
@@ -203,22 +203,22 @@ story("a migration is followed too", function*({ at, keysAt, log, problemsOf, re
   yield* Effect.forEach(names, (node) => start(node, unfiltered))
   yield* Effect.forEach(["a", "long"], (key) => at("a").propose(key))
   yield* Effect.forEach(names, (node) => restart(node, migrating(node === "c" ? 3 : 9)))
-  yield* Effect.zipRight(Effect.sleep(15_000), log.heal)
+  yield* Effect.andThen(Effect.sleep(15_000), log.heal)
   expect(yield* problemsOf(names)).toEqual([undefined, undefined, undefined])
   expect(yield* keysAt(["c"], shape)).toEqual([["a", "long"]])
 })
 
 story("a node waits only once for the votes of a killed one", function*({ at, log, start }) {
   yield* Effect.forEach(["a", "b"], (node) => Effect.flatMap(start(node, wide), () => at(node).propose(node)))
-  yield* Effect.zipRight(log.cut("b"), at("a").propose("c"))
+  yield* Effect.andThen(log.cut("b"), at("a").propose("c"))
   const began = yield* Clock.currentTimeMillis
-  yield* Effect.repeatN(at("a").propose("a"), 9)
+  yield* Effect.repeat(at("a").propose("a"), { times: 9 })
   expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(1_000) // of virtual time
 })
 
 story("the nodes that join after a kill are not outvoted by the survivor", function*({ at, keysAt, log, start }) {
   yield* Effect.forEach(["a", "z"], (node) => Effect.flatMap(start(node, wide), () => at(node).propose(node)))
-  yield* Effect.zipRight(log.cut("z"), at("a").propose("a"))
+  yield* Effect.andThen(log.cut("z"), at("a").propose("a"))
   yield* Effect.forEach(["b", "c"], (node) => start(node, narrow))
   yield* Effect.exit(Effect.delay(at("a").propose("long"), 15_000))
   expect(yield* Effect.delay(keysAt(["a", "b"]), 20_000)).toEqual([["a", "z"], ["a", "z"]])
@@ -228,8 +228,8 @@ for (const [cut, cutMillis, pauseMillis] of [["has healed", 4_000, 3_000], ["is 
   story(`the majority decides if its cut ${cut}`, function*(nodes) {
     const { at, keysAt, log } = nodes
     yield* isolated(nodes, wide, narrow)
-    yield* Effect.fork(Effect.delay(log.heal, cutMillis))
-    for (let i = 0; i < 40; i++) yield* Effect.delay(Effect.fork(Effect.exit(at("a").propose("a"))), 2)
+    yield* Effect.forkChild(Effect.delay(log.heal, cutMillis))
+    for (let i = 0; i < 40; i++) yield* Effect.delay(Effect.forkChild(Effect.exit(at("a").propose("a"))), 2)
     if (pauseMillis > 0) yield* Effect.sleep(cutMillis + pauseMillis + 5_000)
     yield* Effect.exit(at("a").propose("long"))
     expect(yield* Effect.delay(keysAt(names), 8_000)).toEqual([names, names, names])
@@ -240,7 +240,7 @@ story("commands wait instead of failing while too many batches are undecided", f
   yield* Effect.forEach(["a", "b"], (node) => Effect.flatMap(start(node, wide), () => at(node).propose(node)))
   yield* Effect.delay(log.cut("b"), 1_000)
   const calls = []
-  for (let i = 0; i < 1_100; i++) calls.push(yield* Effect.delay(Effect.fork(at("a").propose("c")), 1))
+  for (let i = 0; i < 1_100; i++) calls.push(yield* Effect.delay(Effect.forkChild(at("a").propose("c")), 1))
   expect((yield* at("a").stats).entries).toBeLessThan(1_050)
   expect(new Set(yield* Effect.forEach(calls, (call) => Fiber.join(call)))).toEqual(new Set([1]))
 })
@@ -259,7 +259,7 @@ story(
     yield* Effect.forEach(["a", "b"], (node) => start(node, flooding))
     yield* Effect.delay(log.cut("b"), 1_000)
     const lengths = [1_000, ...Array(30).fill(40)]
-    const calls = yield* Effect.forEach(lengths, (length) => Effect.delay(Effect.fork(at("a").propose(length)), 1))
+    const calls = yield* Effect.forEach(lengths, (length) => Effect.delay(Effect.forkChild(at("a").propose(length)), 1))
     expect(yield* Effect.forEach(calls, (call) => Fiber.join(call))).toEqual(lengths)
   },
   {},
@@ -272,7 +272,7 @@ story(
     let count = 0
     const counted = { ...narrow, apply: (...given) => (count++, narrow.apply(...given)) }
     yield* Effect.forEach(names, (node) => start(node, node === "a" ? counted : wide))
-    const add = (i) => Effect.delay(Effect.fork(at("a").propose(i % 2 === 0 ? `long${i}` : "a")), 10)
+    const add = (i) => Effect.delay(Effect.forkChild(at("a").propose(i % 2 === 0 ? `long${i}` : "a")), 10)
     const calls = yield* Effect.delay(Effect.forEach(Array(200).keys(), add), 2_000)
     yield* Effect.forEach(calls, (call) => Fiber.join(call))
     expect(count).toBeGreaterThan(200)
@@ -291,8 +291,8 @@ story(
   "a node that loads a later snapshot keeps the size of its pages",
   function*({ at, log, start }) {
     yield* Effect.forEach(["a", "b"], (node) => start(node, wide))
-    const burst = Effect.repeatN(Effect.delay(at("a").propose("a"), 20), 59)
-    yield* Effect.zipRight(burst, log.cut("b"))
+    const burst = Effect.repeat(Effect.delay(at("a").propose("a"), 20), { times: 59 })
+    yield* Effect.andThen(burst, log.cut("b"))
     const before = limits.splice(0).at(-1)
     yield* Effect.all([burst, burst, log.heal, Effect.sleep(15_000)])
     expect(yield* at("b").read(({ a }) => a)).toBe(180)
@@ -313,7 +313,7 @@ story(
     yield* start("a", wide)
     for (let i = 0; i < 150; i++) yield* at("a").propose("a")
     reads = 0
-    yield* Effect.zipRight(log.cut("a"), start("b", wide))
+    yield* Effect.andThen(log.cut("a"), start("b", wide))
     yield* at("b").read(Object.keys)
     // each command has its vote and its digest
     expect(reads).toBeGreaterThan(440)
@@ -342,12 +342,12 @@ for (const [own, theirs] of [[9, 3], [3, 9]]) {
         )
       const [usual, wider] = [withFields(theirs, {}), withFields(own, { note: Schema.optional(Schema.Int) })]
       yield* Effect.forEach(names, (node) => start(node, node === "c" ? wider : usual))
-      yield* Effect.zipRight(Effect.forEach(names, (node) => at(node).propose(node)), Effect.sleep(3_000))
+      yield* Effect.andThen(Effect.forEach(names, (node) => at(node).propose(node)), Effect.sleep(3_000))
       Object.assign(allowed, { a: 1, b: 0 }) // the command gets through, and the votes of the majority are late
-      const call = yield* Effect.fork(Effect.exit(at("a").propose("long")))
+      const call = yield* Effect.forkChild(Effect.exit(at("a").propose("long")))
       yield* Effect.delay(stop("c"), 50)
       Object.assign(allowed, { a: Infinity, b: Infinity })
-      yield* Effect.zipRight(Fiber.join(call), start("d", usual))
+      yield* Effect.andThen(Fiber.join(call), start("d", usual))
       const [first, joined] = yield* Effect.forEach(["a", "d"], (node) => at(node).read(({ record }) => record))
       expect(joined).toEqual(first)
     },
@@ -380,7 +380,7 @@ const counting = (limit, { schemaOf, unwrap, wrap }) =>
     }
   })
 
-const oneOf = (all) => Effect.map(Random.nextIntBetween(0, all.length), (i) => all[i])
+const oneOf = (all) => Effect.map(Random.nextIntBetween(0, all.length, { halfOpen: true }), (i) => all[i])
 
 /** A cluster with journals, whose network has the controls of the shared log. */
 const journaled = (algorithm) => (options, { faults: { delay, loss }, seed }, members) =>
@@ -432,13 +432,12 @@ for (
         const look = at(yield* oneOf(members)).read((state) => void seen.add(shape.unwrap(state).a), { level: "stale" })
         yield* Effect.forkScoped(Effect.exit(look))
         if (Exit.isSuccess(exit)) answers.set(command.id, exit.value)
-        else if (Option.isNone(Cause.failureOption(exit.cause))) failed.push(command.id)
+        else if (Option.isNone(Cause.findErrorOption(exit.cause))) failed.push(command.id)
       })
       const load = (count) =>
-        Effect.repeatN(
-          Effect.flatMap(oneOf([0, 2, 5, 100]), (pause) => Effect.delay(Effect.forkScoped(call), pause)),
-          count
-        )
+        Effect.repeat(Effect.flatMap(oneOf([0, 2, 5, 100]), (pause) => Effect.delay(Effect.forkScoped(call), pause)), {
+          times: count
+        })
       for (let round = 0; round < 3; round++) {
         const [node, millis] = [yield* oneOf(members), yield* oneOf([300, 2_500, 2_500, 40_000])]
         const cut = yield* Effect.filter(

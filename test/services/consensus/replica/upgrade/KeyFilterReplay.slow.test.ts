@@ -14,6 +14,7 @@ import {
 } from "synod"
 import { StorageClosed } from "synod/storage/StorageError"
 import { expect, vi } from "vitest"
+import * as OldSchema from "../../../../old/Schema.js"
 import { it } from "../../../../simulated.js"
 import { quiet } from "../../../support.js"
 import { hidden, narrow, otherOutcome, plain, recordOf, release, unfiltered, wide } from "./keyFilters.js"
@@ -80,7 +81,7 @@ const keysUnder = (life, machine, { unwrap } = plain) =>
 /** Returns why a node has not started, or has stopped. */
 const refusalUnder = (life, machine) =>
   during(life, machine, (replica) => Effect.map(Effect.delay(replica.status, 5_000), ({ problem }) => problem)).pipe(
-    Effect.catchAll(({ message }) => Effect.succeed(message))
+    Effect.catch(({ message }) => Effect.succeed(message))
   )
 
 for (const [name, ground] of Object.entries(grounds)) {
@@ -146,16 +147,18 @@ for (const [name, ground] of Object.entries(grounds)) {
         const [life, seen] = [next(), new Set()]
         yield* during(life, wide, (replica) =>
           Effect.gen(function*() {
-            yield* Effect.zipRight(replica.propose("a"), Effect.sleep(100))
-            yield* Effect.fork(Stream.runForEach(replica.watch(), ({ command }) => Effect.succeed(seen.add(command))))
+            yield* Effect.andThen(replica.propose("a"), Effect.sleep(100))
+            yield* Effect.forkChild(
+              Stream.runForEach(replica.watch(), ({ command }) => Effect.succeed(seen.add(command)))
+            )
             const add = (key) => Effect.map(replica.propose(key), () => seen.add(key))
             const look = (level) =>
               replica.read((state) => Object.keys(state).forEach((key) => seen.add(key)), { level })
-            const calls = yield* Effect.fork(Effect.forEach(["b", "long"], add))
-            for (let turns = yield* Random.nextIntBetween(0, 12); turns > 0; turns--) {
-              yield* Effect.all([Effect.yieldNow(), look("stale"), Effect.fork(look("linearizable"))])
+            const calls = yield* Effect.forkChild(Effect.forEach(["b", "long"], add))
+            for (let turns = yield* Random.nextIntBetween(0, 12, { halfOpen: true }); turns > 0; turns--) {
+              yield* Effect.all([Effect.yieldNow, look("stale"), Effect.forkChild(look("linearizable"))])
             }
-            yield* Effect.zipRight(life.kill, Fiber.await(calls))
+            yield* Effect.andThen(life.kill, Fiber.await(calls))
           }))
         expect(yield* refusalUnder(next(), narrow)).toBeUndefined()
         expect(yield* keysUnder(next(), wide)).toEqual(expect.arrayContaining([...seen]))
@@ -189,9 +192,9 @@ it.sim(
 const item = Schema.Struct({ n: Schema.Int })
 const withTwoTypes = {
   schemaOf: (key) =>
-    Schema.Struct(
+    OldSchema.Struct(
       {},
-      recordOf(Schema.TemplateLiteral("l", Schema.String), Schema.Struct({ m: Schema.Int })),
+      recordOf(Schema.TemplateLiteral(["l", Schema.String]), Schema.Struct({ m: Schema.Int })),
       recordOf(key, Schema.Struct({ m: Schema.Int, ...item.fields }))
     ),
   wrap: (record) => Object.fromEntries(Object.entries(record).map(([key, n]) => [key, { m: 0, n }])),
@@ -240,13 +243,13 @@ it.sim(
   { seeds: 1, allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { Int, String: Text, Struct, TaggedStruct } = Schema
-    const key = Text.pipe(Schema.filter((key) => key.length < 3, { identifier: "Key" }))
-    const items = Schema.Record({ key, value: Struct({ name: Text }) })
+    const key = Text.pipe(Schema.check(Schema.makeFilter((key) => key.length < 3, { identifier: "Key" })))
+    const items = Schema.Record(key, Struct({ name: Text }))
     const storing = (fields) =>
       ReplicatedStateMachine.machine("keys", {
         command: Struct({ name: Text, ...fields }),
         result: Int,
-        state: Schema.Union(TaggedStruct("Closed", {}), TaggedStruct("Open", { items })),
+        state: Schema.Union([TaggedStruct("Closed", {}), TaggedStruct("Open", { items })]),
         initial: { _tag: "Open", items: {} },
         apply: (before, command) => [{ ...before, items: { ...before.items, [command.name]: command } }, 1]
       })
@@ -258,7 +261,12 @@ it.sim(
       (replica) =>
         Effect.all([Effect.delay(replica.propose({ name: "x" }), 1_000), replica.propose({ name: "y" }), life.kill])
     )
-    const later = storing({ note: Schema.optionalWith(Text, { default: () => "" }) })
+    const later = storing({
+      note: Text.pipe(
+        Schema.withDecodingDefaultType(Effect.succeed("")),
+        Schema.withConstructorDefault(Effect.succeed(""))
+      )
+    })
     expect(yield* keysUnder(next(), later, { unwrap: ({ items }) => items })).toEqual(["x", "y"])
   })))
 )

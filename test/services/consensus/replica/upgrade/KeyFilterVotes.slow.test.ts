@@ -1,5 +1,5 @@
 /** The replicas of a cluster vote on what a filter on keys has decided, and a release with another filter gives way. */
-import { Cause, Clock, Context, Effect, Exit, Layer, Random, Schema, Stream } from "effect"
+import { Cause, Clock, Context, Effect, Exit, Layer, Random, Schema, SchemaTransformation, Stream } from "effect"
 import { FaultInjection, Network, NodeId, Pbft, ReplicatedStateMachine, Storage } from "synod"
 import { expect } from "vitest"
 import { it } from "../../../../simulated.js"
@@ -79,7 +79,7 @@ for (const algorithm of Object.keys(algorithms)) {
     quiet(Effect.scoped(Effect.gen(function*() {
       const { at } = yield* mixed(wide, 1)
       const began = yield* Clock.currentTimeMillis
-      yield* Effect.repeatN(at("b").propose("a"), 9)
+      yield* Effect.repeat(at("b").propose("a"), { times: 9 })
       expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(200)
     })))
   )
@@ -91,8 +91,10 @@ for (const algorithm of Object.keys(algorithms)) {
       const { at, start, stop } = yield* trio
       yield* Effect.forEach(names, (node) => start(node, wide))
       yield* Effect.forEach(names, (node) => at(node).propose(node))
-      yield* Effect.fork(at("c").propose("long"))
-      for (let turns = yield* Random.nextIntBetween(0, 20); turns > 0; turns--) yield* Effect.yieldNow()
+      yield* Effect.forkChild(at("c").propose("long"))
+      for (let turns = yield* Random.nextIntBetween(0, 20, { halfOpen: true }); turns > 0; turns--) {
+        yield* Effect.yieldNow
+      }
       yield* stop("c")
       const keysAt = (node) => Effect.delay(at(node).read((state) => Object.keys(state)), 2_000)
       expect(yield* keysAt("a")).toEqual(yield* keysAt("b"))
@@ -104,7 +106,10 @@ for (const algorithm of Object.keys(algorithms)) {
     `on ${algorithm}, recording outcomes through losses and restarts keeps each answer true, and all calls end`,
     { seeds: 5, allowsDefect: () => true },
     quiet(Effect.scoped(Effect.gen(function*() {
-      const faults = FaultInjection.layer({ seed: yield* Random.nextIntBetween(1, 1e6), faults: { loss: 0.15 } })
+      const faults = FaultInjection.layer({
+        seed: yield* Random.nextIntBetween(1, 1e6, { halfOpen: true }),
+        faults: { loss: 0.15 }
+      })
       const ground = yield* Layer.build(
         Layer.merge(Storage.layerMemory, Layer.provide(faults, Network.layerMemory({ serialise: true })))
       )
@@ -172,19 +177,20 @@ onRaft(
       ReplicatedStateMachine.machine("keys", {
         command: Schema.String,
         result: Schema.Int,
-        state: Schema.transform(
-          recordOf(keyOf(3), Schema.Struct({ n: Schema.Int, ...fields })),
-          Schema.instanceOf(Box),
-          {
-            decode: wrap,
-            encode: unwrap
-          }
+        state: recordOf(keyOf(3), Schema.Struct({ n: Schema.Int, ...fields })).pipe(
+          Schema.decodeTo(
+            Schema.instanceOf(Box),
+            SchemaTransformation.transform({
+              decode: wrap,
+              encode: unwrap
+            })
+          )
         ),
         initial: wrap({}),
         apply: (before, key) => [wrap({ ...unwrap(before), [key]: { n: 1 } }), 1]
       })
     yield* Effect.forEach(names, (node) => start(node, withFields({})))
-    yield* Effect.zipRight(at("a").propose("a"), restart("c", withFields({ note: Schema.optional(Schema.String) })))
+    yield* Effect.andThen(at("a").propose("a"), restart("c", withFields({ note: Schema.optional(Schema.String) })))
     yield* Effect.delay(at("c").propose("long"), 1_000)
     expect(yield* Effect.delay(restartsOf({ at }), 4_000)).toEqual([0, 0, 0])
   }
@@ -224,9 +230,9 @@ function* cutOff({ at, faults, start }) {
   })
   yield* Effect.forEach(names, (node) => start(node, node === "c" ? isolating : narrow))
   yield* at("a").propose("a")
-  yield* Effect.zipRight(Effect.ignore(at("c").transferLeadership({ to: NodeId.make("c") })), Effect.sleep(500))
+  yield* Effect.andThen(Effect.ignore(at("c").transferLeadership({ to: NodeId.make("c") })), Effect.sleep(500))
   const watched = []
-  yield* Effect.fork(Stream.runForEach(at("c").watch(), ({ command }) => Effect.succeed(watched.push(command))))
+  yield* Effect.forkChild(Stream.runForEach(at("c").watch(), ({ command }) => Effect.succeed(watched.push(command))))
   expect((yield* Effect.flip(Effect.delay(at("c").propose("long"), 10)))._tag).toBe("OutcomeUnknown")
   return watched
 }
@@ -234,7 +240,7 @@ function* cutOff({ at, faults, start }) {
 onRaft("a watcher gets no unrecorded command that a snapshot has replaced", function*(nodes) {
   const watched = yield* cutOff(nodes)
   for (let i = 0; i < 12; i++) yield* Effect.delay(nodes.at("a").propose("b"), 20)
-  yield* Effect.zipRight(nodes.faults.heal, Effect.sleep(3_000))
+  yield* Effect.andThen(nodes.faults.heal, Effect.sleep(3_000))
   expect([watched, yield* nodes.at("c").read(Object.keys)]).toEqual([[], ["a", "b"]])
 })
 
@@ -279,7 +285,7 @@ for (const caller of ["a", "d"]) {
       yield* at("a").propose("a")
       yield* Effect.exit(at(caller).propose("long"))
       expect(yield* halted).toEqual(["d"])
-      yield* Effect.zipRight(at("b").propose("b"), restart("d", wide))
+      yield* Effect.andThen(at("b").propose("b"), restart("d", wide))
       expect(yield* at("d").read(Object.keys)).toEqual(["a", "long", "b"])
     })))
   )
@@ -290,7 +296,7 @@ it.sim(
   { seeds: 4, allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { at, halted, restart, start } = yield* pbftCluster
-    const count = yield* Random.nextIntBetween(2, 4)
+    const count = yield* Random.nextIntBetween(2, 4, { halfOpen: true })
     yield* Effect.forEach(four, (node, i) => start(node, i < count ? narrow : wide))
     yield* at("a").propose("a")
     const isAcknowledged = Exit.isSuccess(yield* Effect.exit(at("d").propose("long")))
@@ -340,7 +346,9 @@ onRaft("filters that remove equally many keys, but other ones, have different ou
     ReplicatedStateMachine.machine("keys", {
       command: Schema.String,
       result: Schema.Int,
-      state: schemaOf(Schema.String.pipe(Schema.filter((key) => !refused.includes(key), { identifier: "Key" }))),
+      state: schemaOf(
+        Schema.String.pipe(Schema.check(Schema.makeFilter((key) => !refused.includes(key), { identifier: "Key" })))
+      ),
       initial: wrap({}),
       apply: (_, keys) => [wrap(Object.fromEntries(Array.from(keys, (key) => [key, 1]))), 1]
     })
@@ -356,10 +364,11 @@ for (const [kind, other] of [["two identifiers", "Other"], ["one identifier", "K
       ReplicatedStateMachine.machine("keys", {
         command: Schema.String,
         result: Schema.Int,
-        state: Schema.transform(
-          Schema.Struct({ x: recordOf(keyOf(limit)), y: recordOf(keyOf(3, other)) }),
-          Schema.instanceOf(Box),
-          { decode: (both) => new Box(both), encode: (box) => box.open() }
+        state: Schema.Struct({ x: recordOf(keyOf(limit)), y: recordOf(keyOf(3, other)) }).pipe(
+          Schema.decodeTo(
+            Schema.instanceOf(Box),
+            SchemaTransformation.transform({ decode: (both) => new Box(both), encode: (box) => box.open() })
+          )
         ),
         initial: new Box({ x: {}, y: {} }),
         apply: (_, key) => [new Box({ x: { [key]: 1 }, y: { [key]: 1 } }), 1]

@@ -7,10 +7,13 @@ import { quiet } from "../../../support.js"
 import { cluster, memory, names } from "./upgrades.js"
 
 const recordOf = (limit: number) =>
-  Schema.Record({
-    key: Schema.String.pipe(Schema.pattern(/^[a-z]/), Schema.filter((key) => key.length < limit)),
-    value: Schema.Int
-  })
+  Schema.Record(
+    Schema.String.pipe(
+      Schema.check(Schema.isPattern(/^[a-z]/)),
+      Schema.check(Schema.makeFilter((key) => key.length < limit))
+    ),
+    Schema.Int
+  )
 
 const machineOf = (state, initial, add) =>
   ReplicatedStateMachine.machine("keys", {

@@ -1,4 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Choice from "../../../../../src/core/Choice.js"
 import * as Codec from "../../../../../src/network/Codec.js"
@@ -8,14 +9,15 @@ import * as DiskState from "../../../../../src/services/consensus/DiskState.js"
 import * as MachineChange from "../../../../../src/services/consensus/MachineChange.js"
 import * as ReplicatedStateMachine from "../../../../../src/services/consensus/ReplicatedStateMachine.js"
 import { struct } from "../../../../network/codec/schemaEdits.js"
+import * as OldSchema from "../../../../old/Schema.js"
 import { scaled } from "../../../../scale.js"
 
-const { Int, String, Struct, TaggedStruct, Union, optional, optionalWith } = Schema
-type Any = Schema.Schema.AnyNoContext
+const { Int, String, TaggedStruct, optional } = Schema
+type Any = Schema.Codec<unknown, unknown>
 const command = TaggedStruct("Deposit", { amount: Int })
-const state = Struct({ total: Int })
+const state = Schema.Struct({ total: Int })
 
-const shape = (schema: Any): Schema.Schema<unknown, unknown> => schema
+const shape = (schema: Any): Schema.Codec<unknown, unknown> => schema
 
 interface Parts {
   readonly command?: Any
@@ -59,8 +61,8 @@ describe("MachineChange: a release", () => {
       "with a new command and a new optional field of the state",
       machine(),
       machine({
-        command: Union(TaggedStruct("Close", {}), command),
-        state: Struct({ name: optional(String), total: Int })
+        command: Schema.Union([TaggedStruct("Close", {}), command]),
+        state: Schema.Struct({ name: optional(String), total: Int })
       }),
       "Rolling",
       "command: The value was Deposit and accepts Close | Deposit.",
@@ -68,37 +70,45 @@ describe("MachineChange: a release", () => {
     ],
     [
       "without a field that commands had",
-      machine({ command: Struct({ amount: Int, note: optional(String) }) }),
-      machine({ command: Struct({ amount: Int }) }),
+      machine({ command: Schema.Struct({ amount: Int, note: optional(String) }) }),
+      machine({ command: Schema.Struct({ amount: Int }) }),
       "Stop",
       "command: note was removed: while nodes of both releases run, commands that have it are refused, " +
       "and a node whose log still has one to apply does not start with the new release."
     ],
     [
       "without a command",
-      machine({ command: Union(TaggedStruct("Close", {}), command) }),
-      machine({ command: Union(command) }),
+      machine({ command: Schema.Union([TaggedStruct("Close", {}), command]) }),
+      machine({ command: Schema.Union([command]) }),
       "Stop",
       "command: The value could be Close, which Deposit does not accept: old values that have it are refused."
     ],
     [
       "without a field that callers of the old release read",
-      machine({ result: Struct({ total: Int, note: optional(String) }) }),
-      machine({ result: Struct({ note: optional(String) }) }),
+      machine({ result: Schema.Struct({ total: Int, note: optional(String) }) }),
+      machine({ result: Schema.Struct({ note: optional(String) }) }),
       "Stop",
       "result: total was removed: a call at a node of the old release would not get its result from a node of the new one."
     ],
     [
       "whose state has another type",
       machine(),
-      machine({ state: Struct({ total: String }) }),
+      machine({ state: Schema.Struct({ total: String }) }),
       "Unsafe",
       "state: total was number and is string, which does not accept every old value. A `migration` can convert it."
     ],
     [
       "whose commands get another default at each node",
       machine(),
-      machine({ command: TaggedStruct("Deposit", { amount: Int, id: optionalWith(Int, { default: () => made++ }) }) }),
+      machine({
+        command: TaggedStruct("Deposit", {
+          amount: Int,
+          id: Int.pipe(
+            Schema.withDecodingDefaultType(Effect.sync(() => made++)),
+            Schema.withConstructorDefault(Effect.sync(() => made++))
+          )
+        })
+      }),
       "Stop",
       "command: id is new, and its default is another one each time: old values would be read as different ones. Give it a fixed default."
     ],
@@ -154,8 +164,11 @@ describe("MachineChange: a verdict", () => {
     const verdict = MachineChange.check(...given)
     return verdict._tag === "Unsafe" ? messages(verdict).join("\n") : ""
   }
-  const withCredit = machine({ state: Struct({ total: Int, credit: Int }) })
-  const zero = optionalWith(Int, { default: () => 0 })
+  const withCredit = machine({ state: Schema.Struct({ total: Int, credit: Int }) })
+  const zero = Int.pipe(
+    Schema.withDecodingDefaultType(Effect.succeed(0)),
+    Schema.withConstructorDefault(Effect.succeed(0))
+  )
 
   it("has no warnings if there is nothing to say", () => {
     assert.deepStrictEqual(MachineChange.check(stored(machine()), machine()), { _tag: "Rolling", later: [] })
@@ -172,9 +185,12 @@ describe("MachineChange: a verdict", () => {
       const verdict = MachineChange.check(machine(before), machine(after))
       return verdict._tag === "Unsafe" ? "" : (verdict.rollback ?? []).map(({ message }) => message).join("\n")
     }
-    const noted = Struct({ total: Int, note: optional(String) })
+    const noted = Schema.Struct({ total: Int, note: optional(String) })
     assert.match(conditions({}, { state: noted }), /^state: .* in note.*only while the state has no such value/)
-    assert.match(conditions({}, { command: Union(TaggedStruct("Close", {}), command) }), /^command: .*stop sending/)
+    assert.match(
+      conditions({}, { command: Schema.Union([TaggedStruct("Close", {}), command]) }),
+      /^command: .*stop sending/
+    )
     assert.match(conditions({}, { version: 2 }), /only until every member knows version 2/)
     assert.match(conditions({ state: noted }, { removed: ["note"] }), /note was removed/)
   })
@@ -187,7 +203,7 @@ describe("MachineChange: a verdict", () => {
   })
 
   it("offers `renamed` for a vanished field beside a new one, and accepts it in both directions", () => {
-    const state = Struct({ total: Int, balance: Int })
+    const state = Schema.Struct({ total: Int, balance: Int })
     assert.match(messages(MachineChange.check(withCredit, machine({ state })))[0]!, /"credit": "balance".*default/)
     const renamed = stored(machine({ state, renamed: { credit: "balance" } }))
     assert.deepStrictEqual(MachineChange.check(withCredit, renamed), { _tag: "Rolling", later: [] })
@@ -217,8 +233,8 @@ describe("MachineChange: a verdict", () => {
       const verdict = MachineChange.check(machine({ state: before! }), machine({ state: after!, version }))
       return verdict._tag === "Rolling" ? verdict.conditions?.map(({ message }) => message).join() : verdict._tag
     }
-    assert.match(conditionsOf(Struct, 1)!, /^state: total .*tests values with this Schema/)
-    assert.isUndefined(conditionsOf(Struct, 2))
+    assert.match(conditionsOf(Schema.Struct, 1)!, /^state: total .*tests values with this Schema/)
+    assert.isUndefined(conditionsOf(Schema.Struct, 2))
   })
 
   it("names a wider result of a state on disk", () => {
@@ -235,33 +251,43 @@ describe("MachineChange: a verdict", () => {
   })
 
   it("says Stop if a filtered record enters or leaves a class, and not if a class gets a new one", () => {
-    const own = String.pipe(Schema.filter((key) => key !== "root", { identifier: "NotRoot" }))
-    const [filtered, open] = [own, String].map((key) => Schema.Record({ key, value: Int }))
+    const own = String.pipe(Schema.check(Schema.makeFilter((key) => key !== "root", { identifier: "NotRoot" })))
+    const [filtered, open] = [own, String].map((key) => Schema.Record(key, Int))
     const inClass = (fields: Schema.Struct.Fields) => Schema.Class<never>("Holder")(fields) as never
     const verdictOf = (before: Any, after: Any) =>
       MachineChange.check(stored(machine({ state: before })), machine({ state: after }))._tag
     const both = { a: filtered!, b: filtered! }
     assert.strictEqual(verdictOf(inClass(both), inClass({ ...both, b: open! })), "Stop")
-    assert.strictEqual(verdictOf(inClass(both), Struct(both)), "Stop")
-    assert.strictEqual(verdictOf(Struct(both), inClass(both)), "Stop")
+    assert.strictEqual(verdictOf(inClass(both), Schema.Struct(both)), "Stop")
+    assert.strictEqual(verdictOf(Schema.Struct(both), inClass(both)), "Stop")
     assert.strictEqual(verdictOf(inClass(both), inClass({ ...both, c: optional(filtered!) })), "Rolling")
     const filled = (value: Record<string, number>) =>
-      inClass({ ...both, c: optionalWith(filtered!, { default: () => value }) })
+      inClass({
+        ...both,
+        c: filtered!.pipe(
+          Schema.withDecodingDefaultType(Effect.sync(() => value)),
+          Schema.withConstructorDefault(Effect.sync(() => value))
+        )
+      })
     assert.deepStrictEqual([{}, { eu: 1 }].map((one) => verdictOf(inClass(both), filled(one))), ["Rolling", "Stop"])
-    const beside = (fields: Schema.Struct.Fields) => inClass({ a: Struct(fields, filtered!) })
+    const beside = (fields: Schema.Struct.Fields) => inClass({ a: OldSchema.Struct(fields, filtered!) })
     assert.strictEqual(verdictOf(beside({}), beside({ named: optional(Int) })), "Stop")
-    assert.strictEqual(verdictOf(Struct(both), Struct({ ...both, b: open! })), "Rolling")
+    assert.strictEqual(verdictOf(Schema.Struct(both), Schema.Struct({ ...both, b: open! })), "Rolling")
   })
 
   it("names the removal of a filter from the keys of a record, unless replicas can test it", () => {
-    const by = (key: Schema.Schema<string>) => machine({ state: Schema.Record({ key, value: Int }) })
-    const own = String.pipe(Schema.filter((key) => key !== "root", { identifier: "NotRoot" }))
+    const by = (key: Schema.Codec<string>) => machine({ state: Schema.Record(key, Int) })
+    const own = String.pipe(Schema.check(Schema.makeFilter((key) => key !== "root", { identifier: "NotRoot" })))
     assert.match(warned(by(own), by(String)), /^state: \[key] was .*NotRoot.*raise `version`/)
-    assert.strictEqual(warned(by(String.pipe(Schema.pattern(/^a/))), by(String)), "")
+    assert.strictEqual(warned(by(String.pipe(Schema.check(Schema.isPattern(/^a/)))), by(String)), "")
   })
 
   it("names each filter whose code it cannot compare, without a warning that no edit could end", () => {
-    const below = (limit: number) => Struct({ n: Int.pipe(Schema.filter((n) => n < limit)), other: Schema.Positive })
+    const below = (limit: number) =>
+      Schema.Struct({
+        n: Int.pipe(Schema.check(Schema.makeFilter((n) => n < limit))),
+        other: Schema.Number.check(Schema.isGreaterThan(0, { identifier: "Positive" }))
+      })
     for (const part of ["command", "result", "state"]) {
       const verdict = MachineChange.check(machine({ [part]: below(100) }), machine({ [part]: below(10) }))
       assert(verdict._tag === "Rolling" && verdict.warnings === undefined)
@@ -276,7 +302,7 @@ describe("MachineChange: a verdict", () => {
         (after, one) => JSON.stringify(MachineChange.describe(one, { after })),
         undefined
       )!
-    const added = machine({ state: Struct({ total: Int, credit: zero }) })
+    const added = machine({ state: Schema.Struct({ total: Int, credit: zero }) })
     const removed = machine({ removed: ["credit"] })
     for (const [file, next] of [[chain(machine(), added, added), machine()], [chain(added, removed), added]] as const) {
       const verdict = MachineChange.check(file, next)
@@ -290,14 +316,14 @@ describe("MachineChange: a verdict", () => {
 
   it("names the types that differ between the editions of Effect, if the edition changes", () => {
     const fields = {
-      byId: Schema.HashMap({ key: String, value: Int }),
-      points: Schema.HashSet(Struct({ x: Int })),
-      at: Schema.DateFromSelf,
-      valid: Schema.ValidDateFromSelf,
-      ids: Schema.Array(Schema.UUID)
+      byId: Schema.HashMap(String, Int),
+      points: Schema.HashSet(Schema.Struct({ x: Int })),
+      at: OldSchema.DateFromSelf,
+      valid: OldSchema.ValidDateFromSelf,
+      ids: Schema.Array(Schema.String.check(Schema.isGUID()))
     }
     const on = (effect: 3 | 4, owner: Any) => ({
-      ...MachineChange.describe(machine({ state: Struct({ ...fields, owner }) })),
+      ...MachineChange.describe(machine({ state: Schema.Struct({ ...fields, owner }) })),
       effect
     })
     const before = on(3, String.pipe(Schema.brand("Owner")))

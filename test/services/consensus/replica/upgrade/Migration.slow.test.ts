@@ -13,7 +13,7 @@ import { isSoak } from "../../../../scale.js"
 import { foundation } from "../../../foundations.js"
 import { going, id, quiet } from "../../../support.js"
 
-const { Int, Struct } = Schema
+const { Int } = Schema
 const abc = ["a", "b", "c"]
 
 const euros = machine("account", {
@@ -37,9 +37,9 @@ const inCents = (state = (sum: number) => 100 * sum) =>
   })
 
 const big = machine("account", {
-  command: Schema.BigInt,
-  result: Schema.BigInt,
-  state: Schema.BigInt,
+  command: Schema.BigIntFromString,
+  result: Schema.BigIntFromString,
+  state: Schema.BigIntFromString,
   initial: 0n,
   version: 2,
   migration: { from: euros, state: BigInt, command: BigInt, result: BigInt },
@@ -47,18 +47,18 @@ const big = machine("account", {
 })
 
 /** For each edit: both Schemas of a value, how to make one from a number, and the conversion. */
-const edits: Record<string, readonly [Schema.Schema.AnyNoContext, Schema.Schema.AnyNoContext, Fn, Fn]> = {
-  "Int to BigInt": [Int, Schema.BigInt, (n) => n, BigInt],
-  "Date to DateTimeUtc": [Schema.Date, Schema.DateTimeUtc, (n) => new Date(n), DateTime.unsafeFromDate],
+const edits: Record<string, readonly [Schema.Codec<unknown, unknown>, Schema.Codec<unknown, unknown>, Fn, Fn]> = {
+  "Int to BigInt": [Int, Schema.BigIntFromString, (n) => n, BigInt],
+  "Date to DateTimeUtc": [Schema.Date, Schema.DateTimeUtc, (n) => new Date(n), DateTime.fromDateUnsafe],
   "optional to Option": [
-    Struct({ n: Schema.optional(Int) }),
-    Struct({ n: Schema.Option(Int) }),
+    Schema.Struct({ n: Schema.optional(Int) }),
+    Schema.Struct({ n: Schema.Option(Int) }),
     (n) => n % 2 === 0 ? {} : { n },
-    ({ n }) => ({ n: Option.fromNullable(n) })
+    ({ n }) => ({ n: Option.fromNullishOr(n) })
   ],
   "a field is split": [
-    Struct({ name: Schema.String }),
-    Struct({ first: Schema.String, last: Schema.String }),
+    Schema.Struct({ name: Schema.String }),
+    Schema.Struct({ first: Schema.String, last: Schema.String }),
     (n) => ({ name: `a${n} b${n}` }),
     ({ name }) => ({ first: name.split(" ")[0], last: name.split(" ")[1] })
   ]
@@ -68,7 +68,7 @@ type Fn = (value: any) => unknown
 
 /** The releases before an edit, with its migration, and without it again. A command sets 20 keys. */
 const releasesOf = ([before, after, make, convert]: typeof edits[string]) => {
-  const definition = (values: Schema.Schema.AnyNoContext, of: Fn) => ({
+  const definition = (values: Schema.Codec<unknown, unknown>, of: Fn) => ({
     command: Int,
     result: Int,
     state: Codec.persistentMap(Codec.fromSchema<unknown, unknown>(values)),
@@ -94,7 +94,7 @@ const kinds = ["Raft", "Multi-Paxos", "a shared log"] as const
 describe.each(kinds.filter((kind) => isSoak || kind !== "Multi-Paxos"))("a migration on %s", (kind) => {
   // the kinds share the edits, and a soak runs every pair
   const cases = Object.keys(edits).map((name, seed) => ({ name, seed }))
-  it.scoped.each(cases.filter(({ seed }) => isSoak || kinds[seed] === kind))(
+  it.effect.each(cases.filter(({ seed }) => isSoak || kinds[seed] === kind))(
     "keeps every value through a rolling upgrade with crashes: $name",
     ({ name, seed }) =>
       quiet(going(
@@ -111,7 +111,7 @@ describe.each(kinds.filter((kind) => isSoak || kind !== "Multi-Paxos"))("a migra
           })
           for (const release of [migrating, plain]) {
             for (const [i, node] of abc.entries()) {
-              yield* Effect.repeatN(work, 1)
+              yield* Effect.repeat(work, { times: 1 })
               if (Choice.chance(choice, "crash")) yield* crash(node)
               replicas[i] = yield* start(node, release)
               const last = 20 * count - 1
@@ -126,7 +126,7 @@ describe.each(kinds.filter((kind) => isSoak || kind !== "Multi-Paxos"))("a migra
       ))
   )
 
-  it.scoped("runs at the same position at every member, and a new member gets its result", () =>
+  it.effect("runs at the same position at every member, and a new member gets its result", () =>
     quiet(going(
       Effect.gen(function*() {
         const { start } = yield* foundation(kind, abc)
@@ -144,7 +144,7 @@ describe.each(kinds.filter((kind) => isSoak || kind !== "Multi-Paxos"))("a migra
       50
     )))
 
-  it.scoped("runs once, also if the node crashes right after it", () =>
+  it.effect("runs once, also if the node crashes right after it", () =>
     quiet(going(Effect.gen(function*() {
       const { crash, start } = yield* foundation(kind, ["a"])
       yield* (yield* start("a", euros)).propose(7)
@@ -158,7 +158,7 @@ describe.each(kinds.filter((kind) => isSoak || kind !== "Multi-Paxos"))("a migra
       assert.strictEqual(runs, 1)
     }))))
 
-  it.scoped("converts commands and results too, also those that a crash has left in the log", () =>
+  it.effect("converts commands and results too, also those that a crash has left in the log", () =>
     quiet(going(Effect.gen(function*() {
       const { crash, start } = yield* foundation(kind, ["a"])
       yield* (yield* start("a", euros)).propose(7)
@@ -166,7 +166,7 @@ describe.each(kinds.filter((kind) => isSoak || kind !== "Multi-Paxos"))("a migra
       assert.strictEqual(yield* (yield* start("a", big)).propose(2n ** 70n), 2n ** 70n + 7n)
     }))))
 
-  it.scoped("that fails leaves the earlier version in force, and says why", () =>
+  it.effect("that fails leaves the earlier version in force, and says why", () =>
     quiet(going(Effect.gen(function*() {
       const { start } = yield* foundation(kind, ["a"])
       yield* (yield* start("a", euros)).propose(7)
@@ -179,18 +179,18 @@ describe.each(kinds.filter((kind) => isSoak || kind !== "Multi-Paxos"))("a migra
       assert.strictEqual(yield* a.read((cents) => cents), 800)
     }))))
 
-  it.scoped("is named by a refusal, and lets the field that was added last be removed", () =>
+  it.effect("is named by a refusal, and lets the field that was added last be removed", () =>
     quiet(going(Effect.gen(function*() {
       const { start, stop } = yield* foundation(kind, ["a"])
       const common = { command: Int, result: Schema.Void, initial: { sum: 0 } }
       const plain = {
         ...common,
-        state: Struct({ sum: Int }),
+        state: Schema.Struct({ sum: Int }),
         apply: ({ sum }: { sum: number }, by: number) => [{ sum: sum + by }, undefined] as const
       }
       const noted = machine("notes", {
         ...common,
-        state: Struct({ sum: Int, note: Schema.optional(Int) }),
+        state: Schema.Struct({ sum: Int, note: Schema.optional(Int) }),
         apply: ({ sum }, by) => [{ sum: sum + by, note: by }, undefined]
       })
       yield* (yield* start("a", machine("notes", plain))).propose(1)
@@ -211,14 +211,14 @@ describe("migrations", () => {
   const thousandths = machine("account", {
     command: Int,
     result: Int,
-    state: Struct({ thousandths: Int }),
+    state: Schema.Struct({ thousandths: Int }),
     initial: { thousandths: 5 },
     version: 3,
     migration: { from: inCents(), state: (cents) => ({ thousandths: 10 * cents }) },
     apply: (state) => [state, 0]
   })
 
-  it.scoped("run one after the other, and a new cluster begins with the latest initial state", () =>
+  it.effect("run one after the other, and a new cluster begins with the latest initial state", () =>
     quiet(going(Effect.gen(function*() {
       const [old, fresh] = [yield* foundation("Raft", ["a"]), yield* foundation("Raft", ["a"])]
       yield* (yield* old.start("a", euros)).propose(7)
@@ -226,7 +226,7 @@ describe("migrations", () => {
       assert.strictEqual(yield* (yield* fresh.start("a", thousandths)).read((state) => state.thousandths), 5)
     }))))
 
-  it.scoped("cannot be dropped before they have run", () =>
+  it.effect("cannot be dropped before they have run", () =>
     quiet(going(Effect.gen(function*() {
       const { start } = yield* foundation("Raft", abc)
       const [a] = yield* Effect.forEach(abc, (node) => start(node, euros))
@@ -237,7 +237,7 @@ describe("migrations", () => {
       assert.strictEqual(yield* (yield* start("a", euros)).read((sum) => sum), 7)
     }))))
 
-  it.scoped("refuse a command of the new type until every member has them", () =>
+  it.effect("refuse a command of the new type until every member has them", () =>
     quiet(going(Effect.gen(function*() {
       const { start } = yield* foundation("Raft", abc)
       yield* Effect.forEach(abc, (node) => start(node, euros))
@@ -245,10 +245,10 @@ describe("migrations", () => {
       expect(refused).toMatchObject({ reason: "Unsupported", nodes: ["b", "c"] })
     }))))
 
-  it.scoped("convert no command twice if a later release widens the new Schema", () =>
+  it.effect("convert no command twice if a later release widens the new Schema", () =>
     quiet(going(Effect.gen(function*() {
       const Cents = Int.pipe(Schema.brand("Cents"))
-      const release = (command: Schema.Schema.AnyNoContext) =>
+      const release = (command: Schema.Codec<unknown, unknown>) =>
         machine("account", {
           command,
           result: Int,
@@ -266,7 +266,7 @@ describe("migrations", () => {
       assert.strictEqual(yield* (yield* start("a", release(Schema.NullOr(Cents)))).read((cents) => cents), 105)
     }))))
 
-  it.scoped("keep a waiting command as it was proposed", () =>
+  it.effect("keep a waiting command as it was proposed", () =>
     quiet(going(Effect.gen(function*() {
       const sum = { command: Schema.Array(Int), result: Int, state: Int, initial: 0 }
       const apply = (total: number, [by = 0]: ReadonlyArray<number>) => [total + by, total + by] as const
@@ -275,7 +275,7 @@ describe("migrations", () => {
         "a",
         machine("sum", { ...sum, apply, version: 2, migration })
       )
-      const result = yield* Effect.async<number, unknown>((resume) => {
+      const result = yield* Effect.callback<number, unknown>((resume) => {
         const command = [1]
         a.unsafePropose(command, resume)
         command[0] = 99
@@ -283,10 +283,14 @@ describe("migrations", () => {
       assert.strictEqual(result, 1)
     }))))
 
-  it.scoped("may change their argument, and keep a value that broke a filter", () =>
+  it.effect("may change their argument, and keep a value that broke a filter", () =>
     quiet(going(
       Effect.gen(function*() {
-        const common = { command: Int, result: Schema.Void, state: Schema.mutable(Schema.Array(Schema.NonNegative)) }
+        const common = {
+          command: Int,
+          result: Schema.Void,
+          state: Schema.mutable(Schema.Array(Schema.Number.check(Schema.isGreaterThanOrEqualTo(0))))
+        }
         const apply = (all: Array<number>, one: number): [Array<number>, undefined] => [[...all, one], undefined]
         const from = machine("prices", { ...common, initial: [-7], apply })
         const state = (all: Array<number>) => all.fill(100 * all[0]!)
@@ -301,7 +305,7 @@ describe("migrations", () => {
       50
     )))
 
-  it.scoped("that fail make reads unavailable", () =>
+  it.effect("that fail make reads unavailable", () =>
     quiet(going(Effect.gen(function*() {
       const { start } = yield* foundation("Raft", ["a"])
       yield* (yield* start("a", euros)).propose(7)
@@ -309,7 +313,7 @@ describe("migrations", () => {
       assert.include(refused.message, "fails for the present state")
     }))))
 
-  it.scoped("are not skipped by a leader that lacks them", () =>
+  it.effect("are not skipped by a leader that lacks them", () =>
     quiet(going(
       Effect.gen(function*() {
         const { start } = yield* foundation("Raft", abc)
@@ -329,7 +333,7 @@ describe("migrations", () => {
       50
     )))
 
-  it.scoped("are refused over PBFT, with the way that it has instead", () =>
+  it.effect("are refused over PBFT, with the way that it has instead", () =>
     Effect.gen(function*() {
       const { start } = yield* foundation("PBFT", ["a"])
       assert.include(String(yield* Effect.flip(start("a", big))), "begin a new cluster")
@@ -341,7 +345,7 @@ describe("migrations", () => {
     expect(() => machine("account", { ...same, migration })).toThrow("needs `version: 2`")
     expect(() => machine("account", { ...same, version: 2, migration: { ...migration, command: Number } }))
       .toThrow("a brand")
-    expect(() => machine("account", { ...same, version: 2, result: Schema.NonNegativeInt, migration }))
+    expect(() => machine("account", { ...same, version: 2, result: Schema.Natural, migration }))
       .toThrow("needs a function `result`")
   })
 

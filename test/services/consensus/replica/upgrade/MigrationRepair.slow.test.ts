@@ -2,7 +2,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -76,13 +75,13 @@ const clusterOf = (algorithm: Algorithm, nodes: ReadonlyArray<string>) =>
     }
     const network = yield* Layer.build(Network.layerMemory({ serialise: true }))
     const scope = yield* Effect.scope
-    const scopes = new Map<string, Scope.CloseableScope>()
+    const scopes = new Map<string, Scope.Closeable>()
     const stop = (node: string) =>
       Effect.suspend(() => scopes.has(node) ? Scope.close(scopes.get(node)!, Exit.void) : Effect.void)
     const start = (node: string, release: Machine<Items, number, void>) =>
       Effect.gen(function*() {
         yield* stop(node)
-        const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)
+        const own = yield* Scope.fork(scope, "sequential")
         scopes.set(node, own)
         const options = { node, nodes, seed: scopes.size + names.size, pagedImageBytes: 1_000, loadedStateBytes: 0 }
         const layer = algorithm({ ...options, timeout: "1 minute" }).pipe(
@@ -90,7 +89,7 @@ const clusterOf = (algorithm: Algorithm, nodes: ReadonlyArray<string>) =>
         )
         return yield* Layer.build(layer).pipe(
           Effect.flatMap((built) => Context.get(built, Consensus).replicate(release)),
-          Scope.extend(own)
+          Scope.provide(own)
         )
       })
     /** Flips a bit in a page of values. */
@@ -99,7 +98,7 @@ const clusterOf = (algorithm: Algorithm, nodes: ReadonlyArray<string>) =>
       const all = [...names].filter(pages.has).map((name) => pages.readUnchecked(name).bytes)
       all.toSorted((a, b) => b.length - a.length)[0]![0]! ^= 4
     }
-    const crash = (node: string) => Effect.zipRight(Effect.sync(() => disk.crash(id(node))), stop(node))
+    const crash = (node: string) => Effect.andThen(Effect.sync(() => disk.crash(id(node))), stop(node))
     return { crash, damage, delays, start, stop }
   })
 
@@ -114,7 +113,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
   const cases = moments.flatMap((moment, i) =>
     (isSoak ? roles : own.includes(i) ? [roles[i % 2]!] : []).map((role) => ({ moment, role }))
   )
-  it.scoped.each(cases)(
+  it.effect.each(cases)(
     "a $role with a damaged page $moment has the migrated values in the end",
     ({ moment, role }) =>
       quiet(going(
@@ -128,7 +127,7 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
           for (const i of [0, 1, 2]) yield* Effect.tap(restart(i, euros), (one) => one.read(() => 0))
           if (moment === "before the upgrade") damage("a")
           for (const i of [0, 1]) yield* Effect.tap(restart(i, migrating), () => Effect.sleep(500))
-          const { leader } = yield* Effect.zipRight(replicas[2]!.read(() => 0), replicas[2]!.status)
+          const { leader } = yield* Effect.andThen(replicas[2]!.read(() => 0), replicas[2]!.status)
           const wanted = role === "leader" ? "a" : "b"
           if (leader !== wanted) yield* replicas[2]!.transferLeadership({ to: id(wanted) })
           if (moment === "while it misses the migration") yield* stop("a")
@@ -153,11 +152,19 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
   )
 })
 
-it.scoped("a default that a caller has seen outlives a crash, however slow its snapshot is", () =>
+it.effect("a default that a caller has seen outlives a crash, however slow its snapshot is", () =>
   quiet(going(
     Effect.gen(function*() {
       const taxed = (tax: number) =>
-        machine("prices", pricing(1, { tax: Schema.optionalWith(Schema.Int, { default: () => tax }) }))
+        machine(
+          "prices",
+          pricing(1, {
+            tax: Schema.Int.pipe(
+              Schema.withDecodingDefaultType(Effect.sync(() => tax)),
+              Schema.withConstructorDefault(Effect.sync(() => tax))
+            )
+          })
+        )
       const taxOf = (all: Items) => all.get("key 1")?.tax
       const { crash, delays, start, stop } = yield* clusterOf(Raft.layer, ["a"])
       yield* (yield* start("a", euros)).propose(7)

@@ -7,6 +7,7 @@ import { diskMachine } from "synod/services/consensus/internal/replica/disk/mach
 import { Ballots } from "synod/services/consensus/internal/replica/outcomes/Ballots"
 import { agree, digestOf } from "synod/services/consensus/internal/replica/outcomes/digests"
 import { expect, it, vi } from "vitest"
+import * as OldSchema from "../../../../old/Schema.js"
 import { storyOn } from "./mixedClusters.js"
 
 const from = ReplicatedStateMachine.machine("count", {
@@ -50,7 +51,7 @@ const releases = {
     ReplicatedStateMachine.machine("count", {
       command: Schema.String,
       result: Schema.Void,
-      state: Schema.ReadonlyMapFromSelf({ key: Schema.String, value: Schema.Int }),
+      state: OldSchema.ReadonlyMapFromSelf({ key: Schema.String, value: Schema.Int }),
       initial: new Map(),
       version: 2,
       migration: { from, state: (count) => new Map((factor > 1 ? ["x", "y"] : ["y", "x"]).map((key) => [key, count])) },
@@ -84,7 +85,7 @@ const watching = (nodes, node, f) =>
   Effect.gen(function*() {
     const seen = new Set()
     const read = Effect.suspend(() => nodes.at(node).read(f, { level: "stale", timeout: 20 }))
-    yield* Effect.fork(Effect.forever(Effect.delay(Effect.ignore(Effect.map(read, (one) => seen.add(one))), 1)))
+    yield* Effect.forkChild(Effect.forever(Effect.delay(Effect.ignore(Effect.map(read, (one) => seen.add(one))), 1)))
     return seen
   })
 
@@ -127,7 +128,16 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     yield* Effect.all([nodes.startAll(() => from), nodes.deploy(release(1)), Effect.sleep(2_000)])
     yield* Effect.forEach(["a", "b", "c"], nodes.kill, { concurrency: "unbounded" })
     yield* nodes.newNetwork ?? Effect.void
-    const later = release(1, { tier: Schema.optionalWith(Schema.Int, { default: () => 7 }) }, { tier: 7 })
+    const later = release(
+      1,
+      {
+        tier: Schema.Int.pipe(
+          Schema.withDecodingDefaultType(Effect.succeed(7)),
+          Schema.withConstructorDefault(Effect.succeed(7))
+        )
+      },
+      { tier: 7 }
+    )
     yield* Effect.forEach(["a", "b", "c"], (node) => nodes.start(node, later), { concurrency: 3 })
     yield* Effect.sleep(5_000) // on a shared log, a member may learn of its leader only at its next look
     expect(yield* countsAt(nodes, ["a", "b", "c"])).toEqual([3, 3, 3])
@@ -154,11 +164,13 @@ storyOn("a shared log")("a tie outlasts the restarts of a deploy, and the new re
 
 /** `longest` is the length of the longest key. The release with a `count` migrates to it. */
 const withKeys = (longest: number, count?: number) => {
-  const key = Schema.String.pipe(Schema.filter(({ length }) => length <= longest, { identifier: "Key" }))
+  const key = Schema.String.pipe(
+    Schema.check(Schema.makeFilter(({ length }) => length <= longest, { identifier: "Key" }))
+  )
   return ReplicatedStateMachine.machine("count", {
     command: Schema.String,
     result: Schema.Void,
-    state: Schema.Struct({ count: Schema.Int, keys: Schema.Record({ key, value: Schema.Int }) }),
+    state: Schema.Struct({ count: Schema.Int, keys: Schema.Record(key, Schema.Int) }),
     initial: { count: 0, keys: {} },
     ...count && { version: 2, migration: { from: withKeys(longest), state: (state) => ({ ...state, count }) } },
     apply: (state, name) => [{ ...state, keys: { ...state.keys, [name]: 1 } }, undefined]
@@ -204,7 +216,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
     expect(yield* nodes.stopped).toEqual({ c: expect.stringContaining(otherState) })
     nodes.link.delay = (_, to) => to === "c" ? 200 : 0
     const seen = yield* watching(nodes, "c", ({ count }) => count)
-    yield* Effect.zipRight(Effect.ignore(nodes.restart("c", release(100))), Effect.sleep(1_000))
+    yield* Effect.andThen(Effect.ignore(nodes.restart("c", release(100))), Effect.sleep(1_000))
     expect([...seen]).toEqual([])
   })
 

@@ -29,7 +29,7 @@ interface Item {
   readonly note?: string | undefined
 }
 
-const Before: Schema.Schema<Item> = Schema.Struct({ id: Schema.Int })
+const Before: Schema.Codec<Item> = Schema.Struct({ id: Schema.Int })
 const After = Schema.Struct({ id: Schema.Int, note: Schema.optional(Schema.String) })
 class Instance extends Schema.Class<Instance>("Instance")(After.fields) {}
 
@@ -55,7 +55,7 @@ const holders = {
   "options": holder(Codec.fromSchema(Schema.Array(Schema.Option(After))), (items) => items.map(Option.some)),
   "classes": holder(Codec.fromSchema(Schema.Array(Instance)), (items) => items.map((item) => new Instance(item))),
   "a HashMap": holder(
-    Codec.fromSchema(Schema.HashMap({ key: Schema.Int, value: After })),
+    Codec.fromSchema(Schema.HashMap(Schema.Int, After)),
     (items) => HashMap.fromIterable(items.map((item) => [item.id, item]))
   ),
   "a PersistentMap": holder(map, mapOf),
@@ -86,7 +86,7 @@ const cluster = <S>(first: Machine<S, number, void>, pagedImageBytes?: number) =
   Effect.gen(function*() {
     const network = yield* Layer.build(Network.layerMemory({ serialise: true }))
     const disks = yield* Effect.forEach(nodes, () => Layer.build(Layer.fresh(Storage.layerMemory)))
-    const scopes: Array<Scope.CloseableScope> = []
+    const scopes: Array<Scope.Closeable> = []
     const replicas: Array<Replica<S, number, void>> = []
     const stop = (i: number) => scopes[i] === undefined ? Effect.void : Scope.close(scopes[i], Exit.void)
     yield* Effect.addFinalizer(() => Effect.forEach(nodes, (_, i) => stop(i)))
@@ -96,18 +96,18 @@ const cluster = <S>(first: Machine<S, number, void>, pagedImageBytes?: number) =
         const scope = scopes[i] = yield* Scope.make()
         const layer = Raft.layer({ node: nodes[i]!, nodes, seed: i + 1, ...pagedImageBytes && { pagedImageBytes } })
         replicas[i] = yield* Layer.build(Layer.provide(layer, Layer.succeedContext(Context.merge(network, disks[i]!))))
-          .pipe(Effect.flatMap((built) => Context.get(built, Consensus).replicate(code)), Scope.extend(scope))
+          .pipe(Effect.flatMap((built) => Context.get(built, Consensus).replicate(code)), Scope.provide(scope))
       })
     for (const i of nodes.keys()) yield* start(i, first)
     /** The nodes that report a difference after the next comparisons. */
     const alarmed = Effect.sleep("15 seconds").pipe(
-      Effect.zipRight(Effect.forEach(nodes, (_, i) => Effect.suspend(() => replicas[i]!.status))),
+      Effect.andThen(Effect.forEach(nodes, (_, i) => Effect.suspend(() => replicas[i]!.status))),
       Effect.map((all) => all.filter((one) => one.role === "stopped" || one.divergence).map(({ node }) => node))
     )
     return { alarmed, replicas, start }
   })
 
-type Code<S> = (item: Schema.Schema<Item>, make: (id: number) => Item) => Machine<S, number, void>
+type Code<S> = (item: Schema.Codec<Item>, make: (id: number) => Item) => Machine<S, number, void>
 
 const common = { command: Schema.Int, result: Schema.Void }
 
@@ -148,18 +148,18 @@ const upgrade = <S>(code: Code<S>, steps: number) =>
   ))
 
 describe("a rolling upgrade", () => {
-  it.scoped.each([1, ...inSoak(2)])(
+  it.effect.each([1, ...inSoak(2)])(
     "adds an optional field, with commands at %i steps",
     (steps) => upgrade(whole, steps)
   )
 
-  it.scoped.each([...inSoak(1), 2])("adds one in pages, with commands at %i steps", (steps) => upgrade(paged, steps))
+  it.effect.each([...inSoak(1), 2])("adds one in pages, with commands at %i steps", (steps) => upgrade(paged, steps))
 
-  it.scoped("widens a type with a new version, and a failed command fails at every replica", () =>
+  it.effect("widens a type with a new version, and a failed command fails at every replica", () =>
     quiet(going(
       Effect.gen(function*() {
         type All = ReadonlyArray<number | null>
-        const code = (state: Schema.Schema<All>, version: number) =>
+        const code = (state: Schema.Codec<All>, version: number) =>
           machine("items", {
             ...common,
             state,

@@ -12,14 +12,14 @@ import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import { going, quiet } from "../../../support.js"
 import { cluster, memory, names } from "./upgrades.js"
 
-const { Int, Struct, optional } = Schema
+const { Int, optional } = Schema
 
 interface Sale {
   readonly amount: number
   readonly tip?: number | undefined
 }
 
-const till = (command: Schema.Schema.AnyNoContext) =>
+const till = (command: Schema.Codec<unknown, unknown>) =>
   ReplicatedStateMachine.machine<number, Sale, number, number, unknown, number>("till", {
     command,
     result: Int,
@@ -27,8 +27,8 @@ const till = (command: Schema.Schema.AnyNoContext) =>
     initial: 0,
     apply: (total, { amount, tip = 0 }) => [total + amount + tip, total + amount + tip]
   })
-const withTips = till(Struct({ amount: Int, tip: optional(Int) }))
-const withoutTips = till(Struct({ amount: Int }))
+const withTips = till(Schema.Struct({ amount: Int, tip: optional(Int) }))
+const withoutTips = till(Schema.Struct({ amount: Int }))
 
 const sale = { amount: 10, tip: 1 }
 const plain = { amount: 10 }
@@ -46,7 +46,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a field that apply used, remove
     return { nodes, problemOf, sell, totals }
   })
 
-  it.scoped("does not change the state if all nodes were stopped, at different positions of the log", () =>
+  it.effect("does not change the state if all nodes were stopped, at different positions of the log", () =>
     going(quiet(Effect.gen(function*() {
       const { nodes, sell, totals } = yield* begin
       yield* sell("a", 3)
@@ -59,7 +59,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a field that apply used, remove
       assert.deepStrictEqual(yield* totals, [87, 87, 87])
     }))))
 
-  it.scoped("is refused in commands while one node is upgraded, for any order of the upgrade", () =>
+  it.effect("is refused in commands while one node is upgraded, for any order of the upgrade", () =>
     going(quiet(Effect.gen(function*() {
       const { nodes, sell, totals } = yield* begin
       yield* sell("a", 2)
@@ -78,7 +78,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a field that apply used, remove
       assert.deepStrictEqual(yield* totals, [112, 112, 112])
     }))))
 
-  it.scoped("stops an upgraded node that missed commands with it, until the earlier Schemas have read them", () =>
+  it.effect("stops an upgraded node that missed commands with it, until the earlier Schemas have read them", () =>
     going(quiet(Effect.gen(function*() {
       const { nodes, problemOf, sell, totals } = yield* begin
       yield* sell("a", 2)

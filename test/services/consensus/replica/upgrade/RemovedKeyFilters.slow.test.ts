@@ -37,7 +37,9 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
       Effect.flatMap(Random.choice(names), (node) => Effect.exit(at(node).propose(key, { timeout: 500 }))).pipe(
         Effect.tap((exit) => answers.set(key, Exit.isSuccess(exit) ? "executed" : Cause.squash(exit.cause)._tag))
       )
-    const load = yield* Effect.fork(Effect.forever(Effect.delay(Effect.suspend(() => call(`key${answers.size}`)), 100)))
+    const load = yield* Effect.forkChild(
+      Effect.forever(Effect.delay(Effect.suspend(() => call(`key${answers.size}`)), 100))
+    )
     for (const node of names) yield* Effect.delay(restart(node, unfiltered), 1_500)
     expect(yield* stopped).toEqual({})
     // the interrupted call may still be executed
@@ -53,7 +55,11 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     const entriesOf = (command) =>
       Effect.gen(function*() {
         const index = Effect.map(Effect.delay(at("a").status, 300), ({ commitIndex }) => commitIndex)
-        const [before, , after] = yield* Effect.all([index, Effect.repeatN(at("a").propose(command), 9), index])
+        const [before, , after] = yield* Effect.all([
+          index,
+          Effect.repeat(at("a").propose(command), { times: 9 }),
+          index
+        ])
         return after - before
       })
     yield* startAll(() => narrow)
@@ -61,7 +67,7 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     const began = yield* Effect.delay(Clock.currentTimeMillis, 2_000)
     expect(yield* entriesOf("a")).toBeGreaterThan(20)
     expect((yield* Clock.currentTimeMillis) - began).toBeLessThan(1_500) // of virtual time: no node waits for a silent one
-    yield* Effect.zipRight(restart("c", unfiltered), Effect.sleep(12_000))
+    yield* Effect.andThen(restart("c", unfiltered), Effect.sleep(12_000))
     // on a shared log, each batch is followed by its digest
     expect(yield* entriesOf("long")).toBeLessThan(foundation === "a shared log" ? 21 : 13)
   })
@@ -72,8 +78,8 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     story(`a node that goes back to a filter ${place} ${end}`, function*(nodes) {
       const { at, deploy, keysAt, restart, start, startAll, stop, stopped } = nodes
       const [without, filtered] = [undefined, 3].map((limit) => release(limit, "Key", shape))
-      yield* Effect.zipRight(startAll(() => filtered), deploy(without))
-      yield* Effect.zipRight(stop("c"), Effect.delay(at("a").propose("long"), 1_000))
+      yield* Effect.andThen(startAll(() => filtered), deploy(without))
+      yield* Effect.andThen(stop("c"), Effect.delay(at("a").propose("long"), 1_000))
       const refusal = yield* Effect.match(start("c", filtered), { onFailure: String, onSuccess: () => undefined })
       const problem = refusal ?? (yield* stopped).c
       if (isFollowed) expect(problem).toBeUndefined()

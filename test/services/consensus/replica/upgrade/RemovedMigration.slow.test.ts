@@ -31,7 +31,7 @@ const refusalOf = <E>(start: Effect.Effect<Replica<number, number, void>, E>) =>
   })
 
 describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("a removed migration on %s", (kind) => {
-  it.scoped.each(["stop", "crash"] as const)(
+  it.effect.each(["stop", "crash"] as const)(
     "is missed by data that skip its release after a %s",
     (end) =>
       quiet(going(Effect.gen(function*() {
@@ -49,7 +49,7 @@ describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("a removed migra
       })))
   )
 
-  it.scoped("is not needed by a new cluster, which never applies an earlier version", () =>
+  it.effect("is not needed by a new cluster, which never applies an earlier version", () =>
     quiet(going(Effect.gen(function*() {
       const { crash, start } = yield* foundation(kind, ["a"])
       const versions = machine("account", {

@@ -1,7 +1,7 @@
 /** What a node has shown stays under the next release, whether or not a command or a snapshot came in between. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Choice from "synod/core/Choice"
 import { machine } from "synod/services/ReplicatedStateMachine"
@@ -9,7 +9,7 @@ import { inSoak, seedsTo } from "../../../../scale.js"
 import { foundation } from "../../../foundations.js"
 import { going, id, quiet } from "../../../support.js"
 
-const { Int, Struct, optionalWith } = Schema
+const { Int } = Schema
 
 const counter = (initial: number) =>
   machine("counter", { command: Int, result: Int, state: Int, initial, apply: (sum, by) => [sum + by, sum + by] })
@@ -24,7 +24,7 @@ const text = (initial: string) =>
   })
 
 describe.each(["Raft", "Multi-Paxos", "PBFT", "a shared log"] as const)("an edited initial state on %s", (kind) => {
-  it.scoped("does not change what was acknowledged before a crash", () =>
+  it.effect("does not change what was acknowledged before a crash", () =>
     quiet(going(Effect.gen(function*() {
       const { crash, start } = yield* foundation(kind, ["a"])
       assert.strictEqual(yield* (yield* start("a", counter(100))).propose(1), 101)
@@ -34,21 +34,21 @@ describe.each(["Raft", "Multi-Paxos", "PBFT", "a shared log"] as const)("an edit
       }
     }))))
 
-  it.scoped("is kept or refused if it is too large for a record", () =>
+  it.effect("is kept or refused if it is too large for a record", () =>
     quiet(going(Effect.gen(function*() {
       const { crash, start } = yield* foundation(kind, ["a"])
       const [first, edited] = ["x", "y"].map((letter) => letter.repeat(40_000))
       yield* (yield* start("a", text(first!))).propose("!")
       yield* crash("a")
-      const found = yield* Effect.either(Effect.flatMap(start("a", text(edited!)), (a) => a.read((all) => all)))
-      if (Either.isRight(found)) assert.isTrue(found.right === `${first}!`)
-      else assert.include(String(found.left), "another `initial`")
+      const found = yield* Effect.result(Effect.flatMap(start("a", text(edited!)), (a) => a.read((all) => all)))
+      if (Result.isSuccess(found)) assert.isTrue(found.success === `${first}!`)
+      else assert.include(String(found.failure), "another `initial`")
       assert.isTrue((yield* (yield* start("a", text(first!))).read((all) => all)) === `${first}!`)
     }))))
 })
 
 describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as const)("releases on %s", (kind) => {
-  it.scoped("a blank member with another initial state gets the state of the cluster", () =>
+  it.effect("a blank member with another initial state gets the state of the cluster", () =>
     quiet(going(Effect.gen(function*() {
       const { start } = yield* foundation(kind, ["a"])
       const a = yield* start("a", counter(100))
@@ -64,15 +64,21 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       removed,
       command: Int,
       result: Schema.Void,
-      state: Struct({
+      state: Schema.Struct({
         count: Int,
-        ...(fee !== undefined && { [name]: optionalWith(Int, { default: () => fee }) })
-      }) as Schema.Schema.AnyNoContext,
+        ...(fee !== undefined &&
+          {
+            [name]: Int.pipe(
+              Schema.withDecodingDefaultType(Effect.sync(() => fee)),
+              Schema.withConstructorDefault(Effect.sync(() => fee))
+            )
+          })
+      }) as Schema.Codec<unknown, unknown>,
       initial: { count: 0, ...(fee !== undefined && { [name]: fee }) },
       apply: (state) => [state, undefined]
     })
 
-  it.scoped.each(seedsTo(2))(
+  it.effect.each(seedsTo(2))(
     "a field keeps the value that a read has shown: seed %i",
     (seed) =>
       quiet(going(Effect.gen(function*() {
@@ -90,15 +96,21 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       })))
   )
 
-  it.scoped("a command of an earlier release keeps the default that it got", () =>
+  it.effect("a command of an earlier release keeps the default that it got", () =>
     quiet(going(
       Effect.gen(function*() {
         const withFactor = (factor?: number) =>
           machine<number, { by: number; factor?: number }, void, number, unknown, void>("sum", {
-            command: Struct({
+            command: Schema.Struct({
               by: Int,
-              ...(factor !== undefined && { factor: optionalWith(Int, { default: () => factor }) })
-            }) as unknown as Schema.Schema.AnyNoContext,
+              ...(factor !== undefined &&
+                {
+                  factor: Int.pipe(
+                    Schema.withDecodingDefaultType(Effect.sync(() => factor)),
+                    Schema.withConstructorDefault(Effect.sync(() => factor))
+                  )
+                })
+            }) as unknown as Schema.Codec<unknown, unknown>,
             result: Schema.Void,
             state: Int,
             initial: 0,
@@ -118,13 +130,13 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
       50
     )))
 
-  it.scoped("a removed field does not come back with its name", () =>
+  it.effect("a removed field does not come back with its name", () =>
     quiet(going(Effect.gen(function*() {
       const { crash, start } = yield* foundation(kind, ["a"])
       const first = machine("fees", {
         command: Int,
         result: Schema.Void,
-        state: Struct({ count: Int, limit: Schema.optional(Int) }),
+        state: Schema.Struct({ count: Int, limit: Schema.optional(Int) }),
         initial: { count: 0 },
         apply: (state, limit) => [{ ...state, limit }, undefined]
       })

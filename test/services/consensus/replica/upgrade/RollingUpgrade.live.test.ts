@@ -21,7 +21,7 @@ const folder = Effect.acquireRelease(
 describe.each(["Raft", ...inSoak("Multi-Paxos" as const)] as const)(
   "replicas over %s and TCP that are upgraded one by one",
   (algorithm) => {
-    it.scopedLive("understand each other at each step, and when they are rolled back", () =>
+    it.live("understand each other at each step, and when they are rolled back", () =>
       quiet(Effect.gen(function*() {
         const directory = yield* folder
         const ports = { a: yield* freePort, b: yield* freePort, c: yield* freePort }

@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as NodeId from "synod/core/NodeId"
 import * as Storage from "synod/storage/Storage"
+import * as OldLayer from "../../../../old/Layer.js"
 import { isSoak } from "../../../../scale.js"
 import { going, quiet } from "../../../support.js"
 import {
@@ -24,13 +25,13 @@ import {
 } from "./upgrades.js"
 
 describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgraded one by one", (algorithm) => {
-  it.scoped("understand each other at each step, and when they are rolled back", () =>
+  it.effect("understand each other at each step, and when they are rolled back", () =>
     going(quiet(Effect.gen(function*() {
       const { ground } = yield* memory
       yield* changeOneByOne(yield* cluster(algorithm, ground))
     }))))
 
-  it.scoped("restore each other's snapshots", () =>
+  it.effect("restore each other's snapshots", () =>
     going(quiet(Effect.gen(function*() {
       const { ground } = yield* memory
       const nodes = yield* cluster(algorithm, ground, { snapshotEvery: 8 })
@@ -48,7 +49,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgra
   // the remaining tests concern code that the algorithms share
   if (!isSoak && algorithm !== "Raft") return
 
-  it.scoped("refuse a command that one of them cannot read, until it is upgraded", () =>
+  it.effect("refuse a command that one of them cannot read, until it is upgraded", () =>
     going(quiet(Effect.gen(function*() {
       const { ground } = yield* memory
       const nodes = yield* cluster(algorithm, ground)
@@ -75,7 +76,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgra
       for (const node of names) assert.deepStrictEqual(yield* nodes.at(node).read((state) => state), expected, node)
     }))))
 
-  it.scoped("refuse a command that a connected learner cannot read", () =>
+  it.effect("refuse a command that a connected learner cannot read", () =>
     going(quiet(Effect.gen(function*() {
       const { ground } = yield* memory
       const nodes = yield* cluster(algorithm, ground)
@@ -93,7 +94,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgra
       yield* nodes.at("a").propose({ _tag: "Bonus", amount: 1 })
     }))))
 
-  it.scoped("continue without a replica that cannot read a command, which stops and names the command", () =>
+  it.effect("continue without a replica that cannot read a command, which stops and names the command", () =>
     going(quiet(Effect.gen(function*() {
       const { ground, newNetwork } = yield* memory
       const nodes = yield* cluster(algorithm, ground)
@@ -123,7 +124,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgra
       for (const node of names) assert.strictEqual(yield* nodes.at(node).read(({ total }) => total), -88, node)
     }))))
 
-  it.scoped("can return to the earlier version as long as nothing is used that it does not have", () =>
+  it.effect("can return to the earlier version as long as nothing is used that it does not have", () =>
     going(quiet(Effect.gen(function*() {
       const { ground } = yield* memory
       const nodes = yield* cluster(algorithm, ground, { snapshotEvery: 6, checkpointBytes: 512 })
@@ -145,13 +146,13 @@ describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgra
 
   for (const leaders of [earlier, later]) {
     const release = leaders === earlier ? "earlier" : "later"
-    it.scoped(`know whether they can return to the Schemas of a snapshot of the ${release} release`, () =>
+    it.effect(`know whether they can return to the Schemas of a snapshot of the ${release} release`, () =>
       going(quiet(Effect.gen(function*() {
         const { ground } = yield* memory
         const blank = yield* Layer.build(Storage.layerMemory)
         let isLost = false
         const groundOf = (node: string) =>
-          Layer.map(ground(), (context) => node === "c" && isLost ? Context.merge(context, blank) : context)
+          OldLayer.map(ground(), (context) => node === "c" && isLost ? Context.merge(context, blank) : context)
         const nodes = yield* cluster(algorithm, groundOf, { snapshotEvery: 8 })
         for (const node of names) yield* nodes.start(node, earlier)
         for (let i = 0; i < 40; i++) yield* nodes.at("a").propose(deposit)
@@ -169,7 +170,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgra
       }))))
   }
 
-  it.scoped("start after a field was removed, for all Schemas with which commands were stored", () =>
+  it.effect("start after a field was removed, for all Schemas with which commands were stored", () =>
     going(quiet(Effect.gen(function*() {
       const { ground } = yield* memory
       const nodes = yield* cluster(algorithm, ground)

@@ -19,7 +19,7 @@ const withLiterals = (...literals) =>
   ReplicatedStateMachine.machine("letters", {
     command: Schema.String,
     result: Schema.Int,
-    state: Schema.Array(Schema.Literal(...members, ...literals)),
+    state: Schema.Array(Schema.Literals([...members, ...literals])),
     initial: [],
     apply: (all, letter) => [[...all, letter], 1]
   })
@@ -37,7 +37,7 @@ story("a wider value fails at all members while more than f have the earlier Sch
   yield* nodes.startAll(() => narrow)
   const answers = []
   for (const node of members) {
-    yield* Effect.zipRight(nodes.restart(node, wide), Effect.sleep(1_000))
+    yield* Effect.andThen(nodes.restart(node, wide), Effect.sleep(1_000))
     answers.push(yield* isExecuted(nodes.at(node), "e"))
     // the last member with the earlier Schema cannot store the value
     expect(Object.keys(yield* nodes.stopped)).toEqual(node === "c" ? ["d"] : [])
@@ -48,7 +48,7 @@ story("a wider value fails at all members while more than f have the earlier Sch
 })
 
 story("a command that has failed while a member was down fails there too", function*(nodes) {
-  yield* Effect.zipRight(nodes.startAll(() => narrow), Effect.suspend(() => nodes.stop("d")))
+  yield* Effect.andThen(nodes.startAll(() => narrow), Effect.suspend(() => nodes.stop("d")))
   expect(yield* isExecuted(nodes.at("a"), "e")).toBe(false)
   yield* Effect.forEach(["a", "b"], (node) => Effect.delay(nodes.restart(node, wide), 500))
   yield* nodes.start("d", wide)
@@ -90,7 +90,7 @@ story("a member that cannot read a checkpoint says so, whether it is its own or 
 })
 
 story("the members can go back after a command that no Schema accepts", function*(nodes) {
-  yield* Effect.zipRight(nodes.startAll(() => narrow), nodes.deploy(wide))
+  yield* Effect.andThen(nodes.startAll(() => narrow), nodes.deploy(wide))
   expect(yield* isExecuted(nodes.at("a"), "z")).toBe(false)
   yield* nodes.deploy(narrow)
   yield* expectEverywhere(nodes, "abcd")
@@ -105,7 +105,7 @@ const proposeMany = (replica, command) => Effect.replicateEffect(replica.propose
 
 story("two members of each release reach their checkpoints after commands that have failed", function*(nodes) {
   yield* nodes.startAll(() => narrow)
-  yield* Effect.forEach(["a", "b"], (node) => Effect.zipRight(nodes.restart(node, wide), Effect.sleep(1_000)))
+  yield* Effect.forEach(["a", "b"], (node) => Effect.andThen(nodes.restart(node, wide), Effect.sleep(1_000)))
   const failure = yield* Effect.flip(Effect.sandbox(nodes.at("a").propose("e")))
   expect(Cause.squash(failure).message).toContain("state[4]: expected")
   expect(yield* isExecuted(nodes.at("d"), "z")).toBe(false)
@@ -136,16 +136,16 @@ story("a wider result is unreadable at all members while more than f have the ea
   const echo = (...literals) =>
     ReplicatedStateMachine.machine("echo", {
       command: Schema.String,
-      result: Schema.Literal(...members, ...literals),
+      result: Schema.Literals([...members, ...literals]),
       state: Schema.Int,
       initial: 0,
       apply: (count, letter) => [count + 1, letter]
     })
   yield* nodes.startAll(() => echo())
-  yield* Effect.forEach(["a", "b"], (node) => Effect.zipRight(nodes.restart(node, echo("e")), Effect.sleep(1_000)))
+  yield* Effect.forEach(["a", "b"], (node) => Effect.andThen(nodes.restart(node, echo("e")), Effect.sleep(1_000)))
   const failure = yield* Effect.flip(Effect.sandbox(nodes.at("a").propose("e")))
   expect(Cause.squash(failure)._tag).toBe("ResultUnreadable")
-  yield* Effect.zipRight(proposeMany(nodes.at("c"), "a"), nodes.deploy(echo("e")))
+  yield* Effect.andThen(proposeMany(nodes.at("c"), "a"), nodes.deploy(echo("e")))
   expect([yield* nodes.at("a").propose("e"), yield* nodes.at("d").read((count) => count)]).toEqual(["e", 106])
   yield* nodes.kill("d")
   const refusal = yield* Effect.match(nodes.start("d", echo()), { onFailure: String, onSuccess: () => undefined })
@@ -155,13 +155,13 @@ story("a wider result is unreadable at all members while more than f have the ea
 for (const [letter, letters] of [["e", "abcda"], ["b", "abcdba"]]) {
   story(`a blank member shows the state of the others after "${letter}" under a tag it never had`, function*(nodes) {
     yield* nodes.startAll(() => narrow)
-    yield* Effect.zipRight(isExecuted(nodes.at("a"), letter), nodes.at("a").propose("a"))
+    yield* Effect.andThen(isExecuted(nodes.at("a"), letter), nodes.at("a").propose("a"))
     for (const node of ["a", "b", "c"]) {
       yield* Effect.all([nodes.kill(node), nodes.start(node, wide), Effect.sleep(500)])
     }
     yield* Effect.all([nodes.kill("d"), nodes.wipe("d"), nodes.start("d", wide)])
-    const watched = yield* Effect.fork(Stream.runCollect(Stream.takeUntil(
-      Stream.catchAll(nodes.at("d").watch({ from: 5 }), () => Stream.empty),
+    const watched = yield* Effect.forkChild(Stream.runCollect(Stream.takeUntil(
+      Stream.catch(nodes.at("d").watch({ from: 5 }), () => Stream.empty),
       ({ command }) => command === "a"
     )))
     expect(yield* nodes.at("d").read((all) => all.join(""), { timeout: 20_000 })).toBe(letters)
@@ -220,7 +220,7 @@ story("a wider Schema does not start on commands that a cluster with Synod 0.4.0
   }
   tagAgain()
   yield* Effect.forEach(members, (node) => nodes.start(node, narrow))
-  yield* Effect.zipRight(Effect.sleep(3_000), nodes.deploy(wide))
+  yield* Effect.andThen(Effect.sleep(3_000), nodes.deploy(wide))
   yield* nodes.at("a").propose("e")
   yield* expectEverywhere(nodes, "abcde")
 })
@@ -246,7 +246,7 @@ story(
 )
 
 story("a wider member that catches up on a failed command without a tag does not execute it", function*(nodes) {
-  yield* Effect.zipRight(nodes.startAll(() => narrow), Effect.suspend(() => nodes.stop("d")))
+  yield* Effect.andThen(nodes.startAll(() => narrow), Effect.suspend(() => nodes.stop("d")))
   const tagAgain = withoutTags()
   expect(yield* Effect.delay(isExecuted(nodes.at("a"), "e"), 500)).toBe(false)
   tagAgain()
@@ -255,7 +255,7 @@ story("a wider member that catches up on a failed command without a tag does not
 })
 
 story("law: through kills, lost folders and deploys, each read has exactly the executed commands", function*(nodes) {
-  const pick = (all) => Effect.map(Random.nextIntBetween(0, all.length), (i) => all[i])
+  const pick = (all) => Effect.map(Random.nextIntBetween(0, all.length, { halfOpen: true }), (i) => all[i])
   const [releases, running] = [[narrow, wide, withLiterals("e", "f")], new Map(members.map((node) => [node, 0]))]
   const options = { timeout: 30_000 }
   let letters = "abcd"

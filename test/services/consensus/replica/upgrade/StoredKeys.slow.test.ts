@@ -71,7 +71,7 @@ for (const order of [(members) => members, (members) => members.toReversed()]) {
     const machine = ReplicatedStateMachine.machine("keys", {
       command: Schema.String,
       result: Schema.Int,
-      state: Schema.Struct({ either: Schema.Union(...members), record: recordOf(keyOf(3)) }),
+      state: Schema.Struct({ either: Schema.Union([...members]), record: recordOf(keyOf(3)) }),
       initial: { either: {}, record: {} },
       apply: (before, field) => [{ ...before, [field]: { total: 1 } }, 1]
     })
@@ -104,7 +104,9 @@ story("`make` of a struct cannot drop a stored key", function*() {
 
 story("only the first refused command visits the whole state", function*() {
   let tests = 0
-  const key = Schema.String.pipe(Schema.filter((one) => (tests++, one.length < 3), { identifier: "Key" }))
+  const key = Schema.String.pipe(
+    Schema.check(Schema.makeFilter((one) => (tests++, one.length < 3), { identifier: "Key" }))
+  )
   const { start } = yield* cluster("Raft", (yield* memory).ground, { nodes: ["a"] })
   const replica = yield* start("a", { ...listOf(key, plain), initial: Array.from({ length: 500 }, (_, a) => ({ a })) })
   yield* Effect.forEach(["b", "long", "c"], (command) => Effect.exit(replica.propose(command)))

@@ -12,7 +12,7 @@ import * as Storage from "synod/storage/Storage"
 import { going } from "../../../support.js"
 
 /** Counts under a Schema of its commands. */
-const counter = <C extends { readonly add: number }, I>(command: Schema.Schema<C, I>, version = 1) =>
+const counter = <C extends { readonly add: number }, I>(command: Schema.Codec<C, I>, version = 1) =>
   ReplicatedStateMachine.machine("counter", {
     command,
     result: Schema.Int,
@@ -42,7 +42,7 @@ const ground = Effect.gen(function*() {
 })
 
 describe("the status of a replica", () => {
-  it.scoped("shows the protocol version of its members, and which of them have its Schemas", () =>
+  it.effect("shows the protocol version of its members, and which of them have its Schemas", () =>
     going(Effect.gen(function*() {
       const { start } = yield* ground
       const abc = ["a", "b", "c"]
@@ -59,7 +59,7 @@ describe("the status of a replica", () => {
       ])
     })))
 
-  it.scoped("counts members as having its Schemas, for any version of the machine", () =>
+  it.effect("counts members as having its Schemas, for any version of the machine", () =>
     going(Effect.gen(function*() {
       const { start } = yield* ground
       const abc = ["a", "b", "c"]

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as NodeId from "synod/core/NodeId"
+import * as OldEffect from "../../../../old/Effect.js"
 import { sized } from "../../../../scale.js"
 import type { Code, Replica } from "../../../sums.js"
 import { cluster, names, until } from "../../../sums.js"
@@ -16,7 +17,7 @@ const versionOf = (replica: Replica) => Effect.map(replica.status, ({ version })
 describe.each([...names.slice(0, sized(1, names.length)), "a shared log"] as const)(
   "a machine over %s with a new version",
   (name) => {
-    it.scoped("is in force when all nodes know it, and the status names the nodes that do not", () =>
+    it.effect("is in force when all nodes know it, and the status names the nodes that do not", () =>
       quiet(going(
         Effect.gen(function*() {
           const { replica, start, stop } = yield* cluster(name, [second, first, second])
@@ -39,7 +40,7 @@ describe.each([...names.slice(0, sized(1, names.length)), "a shared log"] as con
 )
 
 describe.each(names.slice(0, sized(1, names.length)))("a machine over %s with a new version", (name) => {
-  it.scoped("leads to equal states in a rolling upgrade under load, with snapshots and a crash", () =>
+  it.effect("leads to equal states in a rolling upgrade under load, with snapshots and a crash", () =>
     quiet(going(
       Effect.gen(function*() {
         const { nodes, replica, start, stop } = yield* cluster(name, [first, first, first], { snapshotEvery: 16 })
@@ -52,9 +53,9 @@ describe.each(names.slice(0, sized(1, names.length)))("a machine over %s with a 
               onFailure: () => undefined,
               onSuccess: (answer) => void answers.push(answer)
             })
-            return Effect.zipRight(one, Effect.zipRight(Effect.sleep(50), load(node)))
+            return Effect.andThen(one, Effect.andThen(Effect.sleep(50), load(node)))
           })
-        const clients = yield* Effect.forkAll(nodes.map(load))
+        const clients = yield* OldEffect.forkAll(nodes.map(load))
         for (const node of ["b", "c", "a"]) {
           yield* stop(node)
           yield* Effect.sleep("1 second")
@@ -80,7 +81,7 @@ describe.each(names.slice(0, sized(1, names.length)))("a machine over %s with a 
       50
     )))
 
-  it.scoped("does not run with code that lacks the version in force, after the entry or after a snapshot", () =>
+  it.effect("does not run with code that lacks the version in force, after the entry or after a snapshot", () =>
     quiet(going(
       Effect.gen(function*() {
         const { replica, start, stop } = yield* cluster(name, [second, second, second], { snapshotEvery: 8 })

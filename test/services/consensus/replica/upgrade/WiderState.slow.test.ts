@@ -16,7 +16,7 @@ const abc = ["a", "b", "c"]
 type All = ReadonlyArray<number | null>
 
 /** A negative command puts `null` into the state, and 0 returns it. */
-const code = (item: Schema.Schema.AnyNoContext, result: Schema.Schema.AnyNoContext = Int) =>
+const code = (item: Schema.Codec<unknown, unknown>, result: Schema.Codec<unknown, unknown> = Int) =>
   machine("items", {
     command: Int,
     result,
@@ -28,7 +28,7 @@ const code = (item: Schema.Schema.AnyNoContext, result: Schema.Schema.AnyNoConte
 const [narrow, wide] = [code(Int), code(NullOr(Int))]
 
 describe.each([...inSoak("Raft" as const), "Multi-Paxos", "a shared log"] as const)("a wider Schema on %s", (kind) => {
-  it.scoped.each(seedsTo(1))(
+  it.effect.each(seedsTo(1))(
     "law: each replica has the commands that succeeded, and no other (seed %i)",
     (seed) =>
       quiet(going(
@@ -69,7 +69,7 @@ describe.each([...inSoak("Raft" as const), "Multi-Paxos", "a shared log"] as con
       ))
   )
 
-  it.scoped("a failed command stays failed in a replay, and an executed one stays executed", () =>
+  it.effect("a failed command stays failed in a replay, and an executed one stays executed", () =>
     quiet(going(Effect.gen(function*() {
       const { crash, start } = yield* foundation(kind, ["a"])
       const a = yield* start("a", narrow)
@@ -85,7 +85,7 @@ describe.each([...inSoak("Raft" as const), "Multi-Paxos", "a shared log"] as con
     }))))
 })
 
-it.scoped("a node that goes back does not fail a command that the wider Schema has executed", () =>
+it.effect("a node that goes back does not fail a command that the wider Schema has executed", () =>
   quiet(going(Effect.gen(function*() {
     const { crash, start } = yield* foundation("Raft", ["a"])
     yield* (yield* start("a", narrow)).propose(1)

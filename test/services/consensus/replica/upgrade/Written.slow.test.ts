@@ -1,6 +1,6 @@
 /** A log that nodes with random Schemas write, forward, store and read. Commands keep their meaning, or are refused. */
 import { assert, describe, it } from "@effect/vitest"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Choice from "synod/core/Choice"
 import * as Codec from "synod/network/Codec"
@@ -22,8 +22,8 @@ const settings = {
 type Sent = Message<Batch<unknown>, Results<number>>
 
 /** A node with this Schema of commands, whose data were written with the earlier Schemas of `history`. */
-const nodeOf = (schema: Schema.Schema.AnyNoContext, ...before: ReadonlyArray<Schema.Schema.AnyNoContext>) => {
-  const machineOf = (command: Schema.Schema.AnyNoContext) =>
+const nodeOf = (schema: Schema.Codec<unknown, unknown>, ...before: ReadonlyArray<Schema.Codec<unknown, unknown>>) => {
+  const machineOf = (command: Schema.Codec<unknown, unknown>) =>
     ReplicatedStateMachine.machine<number, unknown, number, number, unknown, number>("log", {
       command,
       result: Schema.Int,
@@ -75,7 +75,7 @@ const batchOf = (sent: Sent | Record<Batch<unknown>> | { readonly _tag: string }
   return entry?._tag === "Command" ? entry.command : assert.fail("no command")
 }
 
-const attempt = <A>(read: () => A) => Either.try({ try: read, catch: (error) => error as Codec.CodecError })
+const attempt = <A>(read: () => A) => Result.try({ try: read, catch: (error) => error as Codec.CodecError })
 
 describe("a log between nodes with random Schemas", () => {
   const each = (lossy: number, law: (edit: Edit, values: ReadonlyArray<unknown>) => void): void => {
@@ -100,8 +100,8 @@ describe("a log between nodes with random Schemas", () => {
         const loss = lossOf?.(new Codec.Reader(proposer.bytesOf(value)))
         const sent = proposer.send(proposer.write([value]))
         const read = attempt(() => voter.receive(sent, proposer.declaration).commands)
-        if (Either.isRight(read)) assert.deepStrictEqual(read.right, [move(value)])
-        assert.strictEqual(Either.isLeft(read), loss !== undefined, loss)
+        if (Result.isSuccess(read)) assert.deepStrictEqual(read.success, [move(value)])
+        assert.strictEqual(Result.isFailure(read), loss !== undefined, loss)
         seen[loss === undefined ? "read" : "refused"]++
       }
     })
@@ -130,7 +130,7 @@ describe("a log between nodes with random Schemas", () => {
       const found = later.recover(journal, history)
       seen[isWhole ? "read" : "refused"]++
       if (!isWhole) {
-        assert.instanceOf(Either.getOrThrow(Either.flip(attempt(() => found.commands))), Codec.CodecError)
+        assert.instanceOf(Result.getOrThrow(Result.flip(attempt(() => found.commands))), Codec.CodecError)
         return
       }
       assert.deepStrictEqual(found.commands, values.map(move))
@@ -151,9 +151,9 @@ describe("a log between nodes with random Schemas", () => {
       const meant = values.map(move)
       const history = [earlier.declaration, later.declaration]
       const found = attempt(() => earlier.recover(later.store(later.write(meant)), history).commands)
-      if (Either.isRight(found)) assert.deepStrictEqual(found.right.map(move), meant)
-      else assert.instanceOf(found.left, Codec.CodecError)
-      seen[Either.isRight(found) ? "read" : "refused"]++
+      if (Result.isSuccess(found)) assert.deepStrictEqual(found.success.map(move), meant)
+      else assert.instanceOf(found.failure, Codec.CodecError)
+      seen[Result.isSuccess(found) ? "read" : "refused"]++
     })
     assert.isAbove(seen.read, 10)
     assert.isAbove(seen.refused, 0)

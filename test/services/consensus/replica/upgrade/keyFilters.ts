@@ -1,6 +1,7 @@
 /** Releases of one machine whose filters on the keys of a record differ, and the places that such a filter can have. */
-import { HashMap, Option, Schema } from "effect"
+import { HashMap, Option, Schema, SchemaTransformation } from "effect"
 import { ReplicatedStateMachine } from "synod"
+import * as OldSchema from "../../../../old/Schema.js"
 
 export class Box {
   readonly #record
@@ -13,14 +14,17 @@ export class Box {
 }
 
 export const keyOf = (limit, identifier = "Key") =>
-  Schema.String.pipe(Schema.filter((key) => key.length < limit, { identifier }))
-export const recordOf = (key, value = Schema.Int) => Schema.Record({ key, value })
+  Schema.String.pipe(Schema.check(Schema.makeFilter((key) => key.length < limit, { identifier })))
+export const recordOf = (key, value = Schema.Int) => Schema.Record(key, value)
 export const plain = { schemaOf: recordOf, wrap: (record) => record, unwrap: (state) => state }
 
 const boxed = (schemaOf) => {
   const [wrap, unwrap] = [(record) => new Box(record), (box) => box.open()]
   return {
-    schemaOf: (key) => Schema.transform(schemaOf(key), Schema.instanceOf(Box), { decode: wrap, encode: unwrap }),
+    schemaOf: (key) =>
+      schemaOf(key).pipe(
+        Schema.decodeTo(Schema.instanceOf(Box), SchemaTransformation.transform({ decode: wrap, encode: unwrap }))
+      ),
     wrap,
     unwrap
   }
@@ -30,24 +34,24 @@ const boxed = (schemaOf) => {
 export const hidden = {
   "in a transformation": boxed(recordOf),
   "in JSON within a HashMap": {
-    schemaOf: (key) => Schema.HashMap({ key: Schema.String, value: Schema.parseJson(recordOf(key)) }),
+    schemaOf: (key) => Schema.HashMap(Schema.String, Schema.fromJsonString(recordOf(key))),
     wrap: (record) => HashMap.make(["only", record]),
     unwrap: (map) => Option.getOrThrow(HashMap.get(map, "only"))
   },
   "beside another index signature": {
     ...plain,
-    schemaOf: (key) => Schema.Struct({}, recordOf(key), recordOf(Schema.TemplateLiteral("x", Schema.String)))
+    schemaOf: (key) => OldSchema.Struct({}, recordOf(key), recordOf(Schema.TemplateLiteral(["x", Schema.String])))
   },
   "beside another index signature in a transformation": boxed((key) =>
-    Schema.Struct({}, recordOf(key), recordOf(Schema.TemplateLiteral("x", Schema.String)))
+    OldSchema.Struct({}, recordOf(key), recordOf(Schema.TemplateLiteral(["x", Schema.String])))
   ),
-  "in a union in a transformation": boxed((key) => Schema.Union(Schema.Struct({ a: Schema.Int }), recordOf(key))),
-  "in a union": { ...plain, schemaOf: (key) => Schema.Union(Schema.Struct({ a: Schema.Int }), recordOf(key)) },
+  "in a union in a transformation": boxed((key) => Schema.Union([Schema.Struct({ a: Schema.Int }), recordOf(key)])),
+  "in a union": { ...plain, schemaOf: (key) => Schema.Union([Schema.Struct({ a: Schema.Int }), recordOf(key)]) },
   "in a union of Options": {
     schemaOf: (key) =>
-      Schema.Union(
+      Schema.Union([
         ...[Schema.Struct({ a: Schema.Int }), recordOf(key)].map((of) => Schema.Struct({ o: Schema.Option(of) }))
-      ),
+      ]),
     wrap: (record) => ({ o: Option.some(record) }),
     unwrap: ({ o }) => o.value
   }

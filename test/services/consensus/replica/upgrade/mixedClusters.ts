@@ -1,11 +1,12 @@
 /** Stories about a cluster whose nodes have different releases, on each foundation. */
-import { Context, Effect, Fiber, Layer, Runtime } from "effect"
+import { Context, Effect, Fiber, Layer } from "effect"
 import { LogConsensus, MachineChange, MemoryLog, Network, Pbft, SharedLog, Storage } from "synod"
 import * as Choice from "synod/core/Choice"
 import { StateDisk } from "synod/lab/testing/internal/states/StateDisk"
 import { LogUnavailable } from "synod/services/consensus/SharedLogError"
 import { StorageClosed } from "synod/storage/StorageError"
 import { vi } from "vitest"
+import * as OldLayer from "../../../../old/Layer.js"
 import { it } from "../../../../simulated.js"
 import { quiet } from "../../../support.js"
 import { plain } from "./keyFilters.js"
@@ -45,18 +46,18 @@ const journaled = (algorithm) =>
   Effect.gen(function*() {
     const { ground, newNetwork } = yield* memory
     const [lives, disks, states] = [new Map(), new Map(), new Map()]
-    const [scope, runtime] = [yield* Effect.scope, yield* Effect.runtime()]
+    const [scope, runtime] = [yield* Effect.scope, yield* Effect.context()]
     /** A story may set `delay`, which returns a message's milliseconds, and `isUnmet`, which hides a connection. */
     const link = {
       delay: () => 0,
-      after: (millis, send) => Runtime.runFork(runtime)(Effect.delay(Effect.sync(send), millis))
+      after: (millis, send) => Effect.runForkWith(runtime)(Effect.delay(Effect.sync(send), millis))
     }
     const nodes = yield* cluster(algorithm, (node) => {
       const life = { isKilled: false }
       lives.set(node, life)
       if (!states.has(node)) states.set(node, new StateDisk(Choice.random(1)))
       const storageIn = (context) => mortal(Context.get(disks.get(node) ?? context, Storage.Storage), node, life)
-      return Layer.map(ground(), (context) =>
+      return OldLayer.map(ground(), (context) =>
         context.pipe(
           Context.add(
             Storage.Storage,
@@ -115,7 +116,7 @@ const mortalLog = (service, life, loads) => {
   })
   return { ...service, open: (name) => Effect.map(service.open(name), mortalOf) }
 }
-const held = (append, millis) => Effect.flatMap(Effect.forkDaemon(Effect.delay(append, millis)), Fiber.join)
+const held = (append, millis) => Effect.flatMap(Effect.forkDetach(Effect.delay(append, millis)), Fiber.join)
 const killed = new LogUnavailable({ engine: "memory", detail: "killed" })
 
 const logged = () => {
@@ -170,7 +171,7 @@ export const storyOn = (foundation) => (name, body, seeds = 1) => {
       ]),
     /** Restarts the nodes one by one, and waits until they know each other. */
     deploy: (machine) =>
-      Effect.zipRight(
+      Effect.andThen(
         Effect.forEach(members, (node) => Effect.delay(nodes.restart(node, machine), 500)),
         Effect.sleep(1_000)
       ),

@@ -4,10 +4,10 @@
 import { assert } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Random from "effect/Random"
+import * as EffectResult from "effect/Result"
 import * as Choice from "synod/core/Choice"
 import * as NodeId from "synod/core/NodeId"
 import * as Collections from "synod/lab/consistency/Collections"
@@ -16,6 +16,7 @@ import * as Linearizability from "synod/lab/consistency/Linearizability"
 import type { Value } from "synod/lab/consistency/Specification"
 import * as Grudge from "synod/network/Grudge"
 import type { Replica, StartError } from "synod/services/ReplicatedStateMachine"
+import * as OldEffect from "../../../../old/Effect.js"
 import { sized } from "../../../../scale.js"
 import * as Crashing from "../../../crashing.js"
 import type { Append, Result, State } from "./releases.js"
@@ -51,14 +52,14 @@ interface Proposed {
 
 /** Every operation ends within its time limit. */
 const within = (seconds: number, what: string) => <A, E, R>(effect: Effect.Effect<A, E, R>) =>
-  Effect.timeoutFail(effect, {
+  Effect.timeoutOrElse(effect, {
     duration: `${seconds} seconds`,
-    onTimeout: () => new Error(`${what} hangs: no end after ${seconds} s`)
+    orElse: () => Effect.fail(new Error(`${what} hangs: no end after ${seconds} s`))
   })
 
 export const story = (algorithm: keyof typeof Crashing.algorithms) =>
   Effect.gen(function*() {
-    const choice = Choice.random(yield* Random.nextIntBetween(0, 2 ** 31))
+    const choice = Choice.random(yield* Random.nextIntBetween(0, 2 ** 31, { halfOpen: true }))
     const draw = (n: number, label: string) => choice.below(n, label)
     const releases = Releases.draw(choice.fork("releases"))
     const voters = ["a", "b", "c", "d", "e"].slice(0, draw(3, "five") === 2 ? 5 : 3)
@@ -81,16 +82,16 @@ export const story = (algorithm: keyof typeof Crashing.algorithms) =>
       Effect.gen(function*() {
         node.starts++
         yield* Effect.log(`${node.name} starts with release ${release}`)
-        const started = yield* Effect.either(
+        const started = yield* Effect.result(
           within(60, `the start of ${node.name}`)(cluster.start(node.name, releases.machines[release]!))
         )
-        if (Either.isRight(started)) {
+        if (EffectResult.isSuccess(started)) {
           node.release = release
-          node.replica = started.right
+          node.replica = started.success
           return
         }
-        yield* Effect.log(`${node.name} does not start: ${started.left.message}`)
-        if (release === last || !reasons.test(started.left.message)) return yield* Effect.fail(started.left)
+        yield* Effect.log(`${node.name} does not start: ${started.failure.message}`)
+        if (release === last || !reasons.test(started.failure.message)) return yield* Effect.fail(started.failure)
         yield* start(node, release + 1)
       })
 
@@ -102,7 +103,7 @@ export const story = (algorithm: keyof typeof Crashing.algorithms) =>
         const done = Effect.sync(() => {
           node.isBusy = false
         })
-        return Effect.map(Effect.fork(Effect.zipRight(effect, done)), (fiber) => void works.push(fiber))
+        return Effect.map(Effect.forkChild(Effect.andThen(effect, done)), (fiber) => void works.push(fiber))
       })
     const worked = Effect.gen(function*() {
       for (let i = 0; i < works.length; i++) yield* Fiber.join(works[i]!)
@@ -221,12 +222,12 @@ export const story = (algorithm: keyof typeof Crashing.algorithms) =>
         hasLostDisk = true
         node.earliest = release
         yield* Effect.log(`${node.name} loses its disk`)
-        const lose = Effect.zipRight(cluster.crash(node.name, 0), cluster.loseDisk(node.name))
+        const lose = Effect.andThen(cluster.crash(node.name, 0), cluster.loseDisk(node.name))
         return yield* away(node, lose, millis, release)
       }
       if (kind < 8) {
         yield* cluster.cut("partition", partition())
-        yield* Effect.fork(Effect.zipRight(Effect.sleep(draw(2_500, "partition")), calm))
+        yield* Effect.forkChild(Effect.andThen(Effect.sleep(draw(2_500, "partition")), calm))
         return
       }
       if (kind === 8) {
@@ -251,7 +252,7 @@ export const story = (algorithm: keyof typeof Crashing.algorithms) =>
       }
       nodes.push(newcomer)
       yield* Effect.log("z joins")
-      yield* work(newcomer, Effect.zipRight(start(newcomer, release), Effect.ignore(admit(node))))
+      yield* work(newcomer, Effect.andThen(start(newcomer, release), Effect.ignore(admit(node))))
     })
 
     /** A replica that stopped itself reports the reason, and gets the next release. */
@@ -268,7 +269,7 @@ export const story = (algorithm: keyof typeof Crashing.algorithms) =>
       }), { discard: true })
 
     for (const node of nodes) yield* start(node, base)
-    const clients = yield* Effect.forEach(voters, (_, i) => Effect.fork(client(nodes[i]!)))
+    const clients = yield* Effect.forEach(voters, (_, i) => Effect.forkChild(client(nodes[i]!)))
     for (let events = sized(5, 8) + draw(sized(3, 10), "events"); events > 0; events--) {
       yield* Effect.sleep(draw(800, "between"))
       yield* event
@@ -309,12 +310,12 @@ const settled = (nodes: ReadonlyArray<Node>) =>
         ({ members, version }) =>
           version === last && members.some(({ node, role }) => node === name && role === "voter")
       )
-      const admitted = Effect.iterate(false, {
+      const admitted = OldEffect.iterate(false, {
         while: (holds) => !holds,
-        body: () => Effect.zipRight(Effect.sleep(200), isVoter)
+        body: () => Effect.andThen(Effect.sleep(200), isVoter)
       })
       if (name === "z") yield* Effect.retry(admit(nodes[0]!), { times: 5 })
-      yield* Effect.catchAll(
+      yield* Effect.catch(
         within(60, `${name} as a voter`)(admitted),
         (error) =>
           Effect.flatMap(

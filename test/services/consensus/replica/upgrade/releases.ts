@@ -10,7 +10,7 @@ import * as MachineChange from "synod/services/MachineChange"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import { edit } from "../../../../network/codec/schemaEdits.js"
 
-const { Array, Int, String, Struct, TaggedStruct, Union, optional } = Schema
+const { Array, Int, String, TaggedStruct, optional } = Schema
 
 /**
  * Appends an entry to the log `key`. `part` has a Schema that the seed draws, and `note` is new in the second release.
@@ -40,15 +40,15 @@ export const entriesOf = ({ entries }: State, key: string) => entries.filter((en
 const machineOf = (
   version: number,
   [command, result, entry]: readonly [
-    Schema.Schema.AnyNoContext,
-    Schema.Schema.AnyNoContext,
-    Schema.Schema.AnyNoContext
+    Schema.Codec<unknown, unknown>,
+    Schema.Codec<unknown, unknown>,
+    Schema.Codec<unknown, unknown>
   ]
 ): Machine =>
   ReplicatedStateMachine.machine<State, Append, Result, unknown, unknown, unknown>("releases", {
     command,
     result,
-    state: Schema.make<State, unknown>(Struct({ entries: Array(entry) }).ast),
+    state: Schema.make<State, unknown>(Schema.Struct({ entries: Array(entry) }).ast),
     initial: { entries: [] },
     version,
     apply: (state, { _tag, ...append }, version) => [
@@ -70,18 +70,18 @@ export const draw = (choice: Choice): Releases => {
     const { after, before, move, value } = edit({ choice, depth: choice.below(3, "depth"), lossy: 0 })
     const Mark = TaggedStruct("Mark", { at: Int })
     const first = [
-      Union(TaggedStruct("Append", { key: String, id: String, part: before })),
-      Struct({ index: Int, version: Int }),
-      Struct({ key: String, id: String, part: before, version: Int })
+      Schema.Union([TaggedStruct("Append", { key: String, id: String, part: before })]),
+      Schema.Struct({ index: Int, version: Int }),
+      Schema.Struct({ key: String, id: String, part: before, version: Int })
     ] as const
     const second = [
-      Union(Mark, TaggedStruct("Append", { note: optional(String), part: after, id: String, key: String })),
-      Struct({ version: Int, index: Int }),
-      Struct({ version: Int, note: optional(String), part: after, id: String, key: String })
+      Schema.Union([Mark, TaggedStruct("Append", { note: optional(String), part: after, id: String, key: String })]),
+      Schema.Struct({ version: Int, index: Int }),
+      Schema.Struct({ version: Int, note: optional(String), part: after, id: String, key: String })
     ] as const
     const machines = [machineOf(1, first), machineOf(1, second), machineOf(2, second)] as const
     if (MachineChange.check(machines[0], machines[1])._tag !== "Rolling") continue
-    const codec = Codec.fromSchema(after as Schema.Schema<unknown, unknown>) // any Schema without a context is one
+    const codec = Codec.fromSchema(after as Schema.Codec<unknown, unknown>) // any Schema without a context is one
     const meaningOf = (part: unknown) => Buffer.from(Codec.encodeSync(codec, part)).toString("hex")
     return {
       machines,

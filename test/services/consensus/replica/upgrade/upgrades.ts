@@ -2,7 +2,6 @@
 import { assert } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -15,7 +14,7 @@ import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
 
-const { Int, String, Struct, TaggedStruct, Union, optional } = Schema
+const { Int, String, TaggedStruct, optional } = Schema
 
 export interface Command {
   readonly _tag: string
@@ -30,8 +29,8 @@ export interface Account {
 }
 
 const account = (
-  command: Schema.Schema.AnyNoContext,
-  state: Schema.Schema.AnyNoContext,
+  command: Schema.Codec<unknown, unknown>,
+  state: Schema.Codec<unknown, unknown>,
   removed?: ReadonlyArray<string>
 ) =>
   ReplicatedStateMachine.machine<Account, Command, Account, unknown, unknown, unknown>("account", {
@@ -51,23 +50,23 @@ const account = (
 const Withdraw = TaggedStruct("Withdraw", { amount: Int })
 const Bonus = TaggedStruct("Bonus", { amount: Int })
 export const earlier = account(
-  Union(TaggedStruct("Deposit", { amount: Int, cents: Int }), Withdraw),
-  Struct({ total: Int, cents: Int })
+  Schema.Union([TaggedStruct("Deposit", { amount: Int, cents: Int }), Withdraw]),
+  Schema.Struct({ total: Int, cents: Int })
 )
 /** The fields have another order, the union is sorted and has a new member, and both have a new optional field. */
 export const later = account(
-  Union(Bonus, TaggedStruct("Deposit", { cents: Int, note: optional(String), amount: Int }), Withdraw),
-  Struct({ cents: Int, notes: optional(Int), total: Int })
+  Schema.Union([Bonus, TaggedStruct("Deposit", { cents: Int, note: optional(String), amount: Int }), Withdraw]),
+  Schema.Struct({ cents: Int, notes: optional(Int), total: Int })
 )
 /** The same changes again, with another order. */
 export const sorted = account(
-  Union(TaggedStruct("Deposit", { amount: Int, cents: Int, note: optional(String) }), Bonus, Withdraw),
-  Struct({ cents: Int, notes: optional(Int), total: Int })
+  Schema.Union([TaggedStruct("Deposit", { amount: Int, cents: Int, note: optional(String) }), Bonus, Withdraw]),
+  Schema.Struct({ cents: Int, notes: optional(Int), total: Int })
 )
 /** The field `cents` was removed. */
 export const withoutCents = account(
-  Union(TaggedStruct("Deposit", { amount: Int, note: optional(String) }), Bonus, Withdraw),
-  Struct({ notes: optional(Int), total: Int }),
+  Schema.Union([TaggedStruct("Deposit", { amount: Int, note: optional(String) }), Bonus, Withdraw]),
+  Schema.Struct({ notes: optional(Int), total: Int }),
   ["cents"]
 )
 
@@ -83,13 +82,13 @@ export const cluster = <S = Account, C = Command, R = Account>(
   options: Partial<ReplicaOptions> = {}
 ) =>
   Effect.map(Effect.scope, (scope) => {
-    const scopes = new Map<string, Scope.CloseableScope>()
+    const scopes = new Map<string, Scope.Closeable>()
     const replicas = new Map<string, ReplicatedStateMachine.Replica<S, C, R>>()
     const adders = new Map()
     const stop = (node: string) => Effect.suspend(() => Scope.close(scopes.get(node)!, Exit.void))
     const start = (node: string, machine: ReplicatedStateMachine.Machine<S, C, R>) =>
       Effect.gen(function*() {
-        const own = yield* Scope.fork(scope, ExecutionStrategy.sequential)
+        const own = yield* Scope.fork(scope, "sequential")
         scopes.set(node, own)
         const built = yield* Layer.buildWithScope(
           (typeof algorithm === "string" ? algorithms[algorithm] : algorithm)({
@@ -103,13 +102,13 @@ export const cluster = <S = Account, C = Command, R = Account>(
           own
         )
         const { replicate } = Context.get(built, ReplicatedStateMachine.Consensus)
-        const replica = yield* Scope.extend(replicate(machine), own)
-        adders.set(node, (other) => Scope.extend(replicate(other), own))
+        const replica = yield* Scope.provide(replicate(machine), own)
+        adders.set(node, (other) => Scope.provide(replicate(other), own))
         replicas.set(node, replica)
         return replica
       })
     const restart = (node: string, machine: ReplicatedStateMachine.Machine<S, C, R>) =>
-      Effect.zipRight(stop(node), start(node, machine))
+      Effect.andThen(stop(node), start(node, machine))
     /** Starts a further machine at a running node. */
     const add = (node: string, machine) => adders.get(node)(machine)
     return { add, at: (node: string) => replicas.get(node)!, restart, start, stop }
@@ -131,7 +130,7 @@ export const memory = Effect.gen(function*() {
   }
 })
 
-export type Cluster = Effect.Effect.Success<ReturnType<typeof cluster<Account, Command, Account>>>
+export type Cluster = Effect.Success<ReturnType<typeof cluster<Account, Command, Account>>>
 
 export const deposit: Command = { _tag: "Deposit", amount: 70, cents: 5 }
 export const withdraw: Command = { _tag: "Withdraw", amount: 30 }

@@ -3,7 +3,8 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as DurableActor from "../../../../../src/durable/actors/DurableActor.js"
-import { untyped } from "../../../../../src/edition/Schemas.js"
+import { untyped } from "../../../../../src/network/codec/tree/Schemas.js"
+import * as OldSchema from "../../../../old/Schema.js"
 import { together } from "../../../workloads/callers.js"
 import type { Feature, Part, Run } from "../Feature.js"
 import { slowCommitMillis } from "../Lags.js"
@@ -163,7 +164,7 @@ export class Collections implements Part {
       text: `abandon ${text}`,
       perform: (context) => {
         this.run.lags.holdNextRead(this.run.stage.draws.between(slowCommitMillis, heldReadMillis))
-        return Effect.zipRight(Effect.forkDaemon(Effect.exit(perform(context))), Effect.sleep(1))
+        return Effect.andThen(Effect.forkDetach(Effect.exit(perform(context))), Effect.sleep(1))
       }
     }
   }
@@ -176,7 +177,7 @@ export class Collections implements Part {
       changes: "other",
       perform: (context) =>
         Effect.gen(function*() {
-          const reader = yield* Effect.fork(get.perform(context))
+          const reader = yield* Effect.forkChild(get.perform(context))
           yield* Effect.sleep(1)
           set.perform(context)
           yield* reader.await
@@ -287,12 +288,12 @@ export const collectionsOf = ({ extra = "extra", number }: Edition, fields = {})
     ...fields
   })
   // each collection gets only its own keys
-  const mapOf = (key: Schema.Schema.Any) =>
-    DurableActor.map(untyped(key) as Schema.Schema<Key>, untyped(value) as Schema.Schema<Value>)
+  const mapOf = (key: Schema.Top) =>
+    DurableActor.map(untyped(key) as Schema.Codec<Key>, untyped(value) as Schema.Codec<Value>)
   return {
     numbers: mapOf(Schema.Number),
     words: mapOf(Schema.String),
-    pairs: mapOf(Schema.Tuple(Schema.String, Schema.DateFromSelf))
+    pairs: mapOf(Schema.Tuple([Schema.String, OldSchema.DateFromSelf]))
   }
 }
 

@@ -89,7 +89,7 @@ export class Events implements Part {
   /** Follows an actor up to a number, or for a time. */
   private follow(actor: string, after: number, until: number, millis: number): Effect.Effect<Subscription> {
     const { fleet, history, stage: { draws, now, tell } } = this.run
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const subscription: Subscription = { actor, after, events: [], lost: undefined }
       const judge = history.look()
       const node = until < Infinity ? caller : draws.pick([caller, ...fleet.hosts])
@@ -100,7 +100,7 @@ export class Events implements Part {
             DurableActor.events(ref, { after }).pipe(
               Stream.takeUntil(({ number }) => number >= until),
               Stream.runForEach((one) => Effect.sync(() => subscription.events.push(one))),
-              Effect.catchAll((error) => Effect.sync(() => error._tag === "EventsLost" && (subscription.lost = error))),
+              Effect.catch((error) => Effect.sync(() => error._tag === "EventsLost" && (subscription.lost = error))),
               Effect.timeoutOption(millis)
             ))
       )
@@ -156,7 +156,7 @@ export class Events implements Part {
   readonly audit = Effect.suspend(() => {
     let obstacle: string | undefined
     const read = (actor: string) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const [until, millis] = [this.numbers.get(actor)!.at(-1)!.number, 20 * this.run.design.tempo]
         const all = yield* this.follow(actor, 0, until, millis)
         const { events } = all.lost === undefined ? all : yield* this.follow(actor, all.lost.first - 1, until, millis)

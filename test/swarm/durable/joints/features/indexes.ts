@@ -62,7 +62,7 @@ export class Indexes implements Part {
   ): Effect.Effect<string | undefined> {
     const { fleet, history, stage: { count, draws, violation } } = this.run
     const read = (release: Release) =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         if (release.index === "none") return undefined
         const range = rangeAt(release)
         const judge = history.look()
@@ -94,7 +94,7 @@ export class Indexes implements Part {
       if (!isExplained) violation("a query fails for a reason", error.message)
       return Effect.succeed(error.message)
     }
-    const attempt = fleet.at(draws.pick(nodes), (release) => Effect.catchAll(read(release), explain))
+    const attempt = fleet.at(draws.pick(nodes), (release) => Effect.catch(read(release), explain))
     return Effect.map(attempt, Option.getOrElse(() => "its host is down"))
   }
 
@@ -138,7 +138,7 @@ export class Indexes implements Part {
       clients.call(Object.assign(script.plain(actor, "ask"), { actions: this.label(label) }))
     const [label, bound] = [draws.between(1, 9), draws.pick(["equals", "equals", "from", "to"])]
     const query = this.query((release) => ({ [bound]: valueOf(release, label) }))
-    return Effect.zipRight(call(label), lags.race(query, call(draws.between(1, 9))))
+    return Effect.andThen(call(label), lags.race(query, call(draws.between(1, 9))))
   }
 
   readonly probe = (actor: string) => {

@@ -63,7 +63,7 @@ export const nextDecision = (
   Effect.gen(function*() {
     if (store === undefined) return undefined
     const wanted = stage.draws.pick(["sent", "judged"])
-    const decision = Effect.async<void>((resume) => {
+    const decision = Effect.callback<void>((resume) => {
       store.onDecision = (moment) => moment === wanted && stage.after(0, () => resume(Effect.void))
     })
     if (Option.isSome(yield* Effect.timeoutOption(decision, millis))) stage.count("a disturbance meets a decision")

@@ -40,5 +40,5 @@ export const overflow = (run: Run, actor: string): Effect.Effect<unknown> => {
   first.actions.push(ballast(run, outboxCapacity - spare, draws.between(tempo >> 2, tempo)))
   const refused = Array.from({ length: draws.between(1, 2) }, () => script.call(actor))
   for (const plan of refused) plan.actions.push(ballast(run, spare + 1, 0))
-  return Effect.zipRight(clients.call(first), together(refused.map((plan) => clients.call(plan))))
+  return Effect.andThen(clients.call(first), together(refused.map((plan) => clients.call(plan))))
 }

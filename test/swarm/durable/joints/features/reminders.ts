@@ -168,7 +168,7 @@ export class Reminders implements Part {
   /** Returns the listing, unless the store or the node has failed. */
   private list(): Effect.Effect<ReadonlyArray<DurableActors.Reminder> | undefined> {
     const { design: { actors }, fleet, history, stage } = this.run
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const judge = history.look()
       const all = Effect.orElseSucceed(Stream.runCollect(DurableActors.reminders), () => undefined)
       const found = Option.getOrUndefined(yield* fleet.at(stage.draws.pick(fleet.hosts), () => all))

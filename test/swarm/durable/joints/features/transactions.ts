@@ -192,7 +192,7 @@ class Transactions implements Part {
   }
 
   /** The loss of a host ends all of its epochs. This ends single ones, so that the others must find the outcome in the store. */
-  readonly accompany = Effect.gen(this, function*() {
+  readonly accompany = Effect.gen({ self: this }, function*() {
     const { design, fleet: { cluster, hosts, store }, history, script, stage: { draws } } = this.run
     const movesActors = script.themes.includes("crash") || script.themes.includes("handover")
     if (store === undefined || design.foreignWrites === "never" || !movesActors) return
@@ -211,7 +211,7 @@ class Transactions implements Part {
   /** Half of the jobs fail after their first transaction, and so make it again. */
   readonly jobsAt = ({ release }: Host) => ({
     Transact: ({ cause, plan }: Transact): Effect.Effect<void, string, DurableActors> =>
-      Effect.gen(this, function*() {
+      Effect.gen({ self: this }, function*() {
         const transaction = this.byPart.get(this.run.script.plans[plan]!)!
         const isFirst = transaction.since === undefined
         this.run.history.prove(cause)
@@ -233,7 +233,7 @@ class Transactions implements Part {
 
   /** Each part is slow, so the first one stays prepared while the next one runs. The wait may also end at any decision. */
   readonly lock = (actor: string) =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const { clients, design, history, script, script: { draws }, stage: { setting: { options } } } = this.run
       const [plan, millis] = [script.plain(actor, "ask"), options.transactionTimeout! >> 1]
       const parts = design.actors.slice(0, draws.between(2, 3)).map((one) => script.part(one, plan, false))
@@ -284,7 +284,7 @@ class Transactions implements Part {
   private awaitsCleanup = false
 
   /** Nothing but a disturbance may keep a plain transaction from committing. */
-  readonly audit = Effect.gen(this, function*() {
+  readonly audit = Effect.gen({ self: this }, function*() {
     const { design, script, stage: { draws } } = this.run
     if (!this.awaitsCleanup) {
       const answered = this.keyed.filter(({ results }) => results.has("committed") || results.has("failed"))
@@ -307,7 +307,7 @@ class Transactions implements Part {
         return Object.assign(plan, { actions: features.flatMap((feature) => feature[use]?.(plan) ?? []) })
       })
     const write = this.call(this.add({ source: "patient", parts: plansOf("part", "overwrite") }))
-    return Effect.zipRight(write, together(plansOf("ask", "inspect").map((plan) => clients.call(plan))))
+    return Effect.andThen(write, together(plansOf("ask", "inspect").map((plan) => clients.call(plan))))
   }
 
   private outcomesOf({ outcomes }: Transaction, replay: Replay): ReadonlyArray<Step> {

@@ -103,8 +103,8 @@ class Workflows implements Part {
     const needsCorrection = () => isHealed() && history.has("deploy")
     const layer = host.release.number > 1 || needsCorrection()
       ? this.codeAt(host, true)
-      : Layer.scopedDiscard(Effect.forkScoped(Effect.gen(this, function*() {
-        const closingSince = yield* Effect.scoped(Effect.gen(this, function*() {
+      : Layer.effectDiscard(Effect.forkScoped(Effect.gen({ self: this }, function*() {
+        const closingSince = yield* Effect.scoped(Effect.gen({ self: this }, function*() {
           yield* Layer.build(this.codeAt(host, false))
           while (!needsCorrection()) yield* Effect.sleep(4 * tempo)
           return now()
@@ -147,7 +147,7 @@ class Workflows implements Part {
   private obstacleOf(program: Program): Effect.Effect<string | undefined> {
     const { customers, run: { stage: { violation } } } = this
     const name = `execution ${program.number}`
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const look = Effect.flatMap(customers.refOf(program), DurableActors.describe)
       const { deadLetters, isStored, jobs, problems, reminders, sends, state } = yield* customers.insist(look, caller)
       if (isStored === null) return problems.join("; ")
@@ -185,7 +185,7 @@ class Workflows implements Part {
   }
 
   /** A child comes after its parent, which may still start it. */
-  private readonly unfinished = Effect.gen(this, function*() {
+  private readonly unfinished = Effect.gen({ self: this }, function*() {
     const obstacles: Array<string> = []
     const visit = (program: Program): Effect.Effect<void> =>
       Effect.map(
@@ -205,7 +205,7 @@ class Workflows implements Part {
     const answers = this.roots.map((root) =>
       Effect.map(customers.resultOf(root), (result) => results.set(root, result))
     )
-    const ends = Effect.zipRight(
+    const ends = Effect.andThen(
       eventually("calls end", Effect.as(customers.continue(1), undefined)),
       eventually("each execution ends", this.unfinished)
     )

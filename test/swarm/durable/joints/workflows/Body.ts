@@ -1,19 +1,19 @@
 /** Runs a drawn program with Effect's own workflows, as an application would, and notes each thing that it does. */
-import * as Activity from "@effect/workflow/Activity"
-import * as DurableClock from "@effect/workflow/DurableClock"
-import * as DurableDeferred from "@effect/workflow/DurableDeferred"
-import * as DurableQueue from "@effect/workflow/DurableQueue"
-import * as Workflow from "@effect/workflow/Workflow"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
+import * as Activity from "effect/workflow/Activity"
+import * as DurableClock from "effect/workflow/DurableClock"
+import * as DurableDeferred from "effect/workflow/DurableDeferred"
+import * as DurableQueue from "effect/workflow/DurableQueue"
+import * as Workflow from "effect/workflow/Workflow"
 import * as DurableActor from "../../../../../src/durable/actors/DurableActor.js"
 import type { DurableActors } from "../../../../../src/durable/actors/DurableActors.js"
 import * as ActorWorkflows from "../../../../../src/durable/workflows/ActorWorkflows.js"
-import type { Services as Queues } from "../../../../../src/edition/Queues.js"
-import type { Services as RateLimits } from "../../../../../src/edition/RateLimits.js"
-import type { WorkflowEngine, WorkflowInstance } from "../../../../../src/edition/Workflows.js"
+import type { WorkflowEngine, WorkflowInstance } from "../../../../../src/durable/workflows/internal/effectWorkflows.js"
+import type { Services as Queues } from "../../../../../src/durable/workflows/internal/queues/services.js"
+import type { Services as RateLimits } from "../../../../../src/durable/workflows/internal/rate-limits/services.js"
 import type { Failure } from "../Clients.js"
 import type { Run } from "../Feature.js"
 import type { Answer, Declined } from "../Specimen.js"
@@ -23,9 +23,8 @@ import { both, type Call, caught, failed, type Part, type Program, type Work } f
 const texts = { success: Schema.String, error: Schema.String }
 
 const declare = (name: string, version: number) =>
-  Workflow.make({
+  Workflow.make(name, {
     ...texts,
-    name,
     payload: { number: Schema.Int, padding: Schema.String },
     idempotencyKey: ({ number }) => String(number)
   }).annotate(ActorWorkflows.Version, version)
@@ -58,7 +57,7 @@ export const workerOf = (taken: Array<string>) =>
 export const interrupted = "interrupted"
 
 export const outcomeOf = (cause: Cause.Cause<unknown>): string =>
-  Cause.isInterruptedOnly(cause) ? interrupted : `${Cause.isDie(cause) ? "died of " : failed}${Cause.squash(cause)}`
+  Cause.hasInterruptsOnly(cause) ? interrupted : `${Cause.hasDies(cause) ? "died of " : failed}${Cause.squash(cause)}`
 
 const attemptOf = (activity: string, attempt: number): string => `${activity}/${attempt}`
 
@@ -72,7 +71,7 @@ export class Body {
   constructor(private readonly run: Run, private readonly journal: Journal, private readonly pass: Pass) {}
 
   get whole(): Result {
-    return Effect.zipRight(this.note("begins", ""), this.perform(this.pass.program.body))
+    return Effect.andThen(this.note("begins", ""), this.perform(this.pass.program.body))
   }
 
   private note(kind: Note["kind"], subject: string, value?: string): Effect.Effect<number> {
@@ -94,7 +93,7 @@ export class Body {
       Workflow.withCompensation(
         own,
         (_, cause) =>
-          Effect.zipRight(this.note("undoes", part.name, outcomeOf(cause)), Effect.ignore(this.activity(undo)))
+          Effect.andThen(this.note("undoes", part.name, outcomeOf(cause)), Effect.ignore(this.activity(undo)))
       )
   }
 
@@ -121,7 +120,7 @@ export class Body {
       case "child":
         return workflowOf(part.program).execute({ number: part.program.number, padding: "" })
       case "catch":
-        return Effect.catchAll(this.perform(part.first), (error) => Effect.succeed(caught(error)))
+        return Effect.catch(this.perform(part.first), (error) => Effect.succeed(caught(error)))
     }
     const [first, second] = [this.perform(part.first), this.perform(part.second)]
     switch (part.kind) {
@@ -136,16 +135,16 @@ export class Body {
       case "patch":
         return !this.pass.hasPatches ? first : Effect.flatMap(
           ActorWorkflows.patched(name),
-          (applies) => applies ? Effect.zipRight(this.note("patches", name), second) : first
+          (applies) => applies ? Effect.andThen(this.note("patches", name), second) : first
         )
     }
   }
 
   /** Each start has another result, so a replay that gets the result of a second start takes another decision. */
   private activity({ calls, failures, millis, name, retries }: Work): Result {
-    const once = Effect.gen(this, function*() {
+    const once = Effect.gen({ self: this }, function*() {
       const attempt = yield* Activity.CurrentAttempt
-      const execute = Effect.gen(this, function*() {
+      const execute = Effect.gen({ self: this }, function*() {
         const result = `${name}#${yield* this.note("starts", attemptOf(name, attempt))}`
         for (const [i, call] of calls.entries()) yield* this.call(callOf(name, i), call)
         if (millis > 0) yield* Effect.sleep(millis)
@@ -168,7 +167,7 @@ export class Body {
         (ref) => Effect.all([DurableActor.ask(ref, messageOf(plan!.id, 0))])
       )
       : DurableActor.transaction(plans.map(({ actor, id }) => DurableActor.part(type, actor, messageOf(id, 0))))
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* this.note("calls", subject)
       for (const one of plans) history.noteCall(one)
       for (;;) {

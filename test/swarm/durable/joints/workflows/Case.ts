@@ -2,19 +2,19 @@
  * A case is a few executions with fixed bodies, and the moves of their clients and operators. No move waits for an execution,
  * because a disturbance lasts until the load of its round has ended. So a case spreads over the rounds.
  */
-import * as Activity from "@effect/workflow/Activity"
-import * as DurableDeferred from "@effect/workflow/DurableDeferred"
-import * as Workflow from "@effect/workflow/Workflow"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import * as Activity from "effect/workflow/Activity"
+import * as DurableDeferred from "effect/workflow/DurableDeferred"
+import * as Workflow from "effect/workflow/Workflow"
 import * as DurableActor from "../../../../../src/durable/actors/DurableActor.js"
 import * as DurableActors from "../../../../../src/durable/actors/DurableActors.js"
+import type { WorkflowEngine } from "../../../../../src/durable/workflows/internal/effectWorkflows.js"
 import { actorIdOf, initialOf, type State } from "../../../../../src/durable/workflows/internal/execution/data.js"
 import { Execution } from "../../../../../src/durable/workflows/internal/execution/declaration.js"
 import { executionIdOf } from "../../../../../src/durable/workflows/internal/execution/ids.js"
-import type { Services as Queues } from "../../../../../src/edition/Queues.js"
-import type { WorkflowEngine } from "../../../../../src/edition/Workflows.js"
+import type { Services as Queues } from "../../../../../src/durable/workflows/internal/queues/services.js"
 import type { Run } from "../Feature.js"
 import { caller } from "../setting.js"
 import { deferredOf, type Needs } from "./Body.js"
@@ -46,8 +46,7 @@ export class Case {
   private done = 0
 
   constructor(readonly kind: Kind, readonly run: Run, readonly tuning: Tuning, readonly customers: Customers) {
-    this.workflow = Workflow.make({
-      name: kind.name,
+    this.workflow = Workflow.make(kind.name, {
       payload: { role: Schema.String },
       error: Schema.String,
       idempotencyKey: ({ role }) => role
@@ -76,14 +75,14 @@ export class Case {
   )
 
   /** Makes moves for some time beside the load of a round. */
-  readonly accompany: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly accompany: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     for (let waits = 0; waits < 5 && !this.isOver;) {
       if ((yield* this.advance) !== undefined) yield* Effect.sleep(++waits * this.run.design.tempo / 6)
     }
   })
 
   /** Makes all other moves. */
-  readonly settle: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly settle: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     for (let left = this.play.moves.length - this.done; left > 0; left--) {
       yield* this.run.stage.eventually(this.kind.law, this.advance)
     }
@@ -97,7 +96,7 @@ export class Case {
 
   /** The call of a run that is being abandoned may fail just before the run ends. Any other failure is a defect. */
   orDieLater<A, E, R>(call: Effect.Effect<A, E, R>): Effect.Effect<A, never, R> {
-    return Effect.catchAll(call, (error) => Effect.delay(Effect.die(error), this.run.design.tempo >> 2))
+    return Effect.catch(call, (error) => Effect.delay(Effect.die(error), this.run.design.tempo >> 2))
   }
 
   write(line: string) {
@@ -106,7 +105,7 @@ export class Case {
 
   /** An activity that writes its name into the ledger. */
   step(name: string, before: Effect.Effect<void, string, DurableActors.DurableActors> = Effect.void) {
-    const execute = Effect.zipRight(before, this.write(name))
+    const execute = Effect.andThen(before, this.write(name))
     return Effect.gen(function*() {
       yield* Activity.make({ name, error: Schema.String, execute })
     })
@@ -123,7 +122,7 @@ export class Case {
     let attempts = 0
     return this.call(Effect.suspend(() => {
       const isRepeated = attempts++ > 0
-      return Effect.catchAll(
+      return Effect.catch(
         call,
         (error) =>
           error._tag === "OperationRefused" ? Effect.sync(() => this.check(isRepeated, `${error}`)) : Effect.fail(error)

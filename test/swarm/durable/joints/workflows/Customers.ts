@@ -1,13 +1,13 @@
 /** The clients that start, signal, interrupt and pause executions. Each of their calls is repeated until it is answered. */
-import * as DurableDeferred from "@effect/workflow/DurableDeferred"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as DurableActor from "../../../../../src/durable/actors/DurableActor.js"
 import * as DurableActors from "../../../../../src/durable/actors/DurableActors.js"
+import { nameOf, type WorkflowEngine } from "../../../../../src/durable/workflows/internal/effectWorkflows.js"
 import { actorIdOf } from "../../../../../src/durable/workflows/internal/execution/data.js"
 import { Execution } from "../../../../../src/durable/workflows/internal/execution/declaration.js"
 import { maxValueBytesOf } from "../../../../../src/durable/workflows/internal/settings.js"
-import { nameOf, type WorkflowEngine } from "../../../../../src/edition/Workflows.js"
 import { together } from "../../../workloads/callers.js"
 import type { Run } from "../Feature.js"
 import { caller } from "../setting.js"
@@ -30,7 +30,7 @@ export class Customers {
   /** The methods of the engine die if their node stops. */
   insist<A>(call: Effect.Effect<A, unknown, Needs>, node?: string): Effect.Effect<A> {
     const { fleet, stage: { draws, setting: { tempo }, tell } } = this.run
-    const attempt = Effect.catchAllCause(Effect.asSome(call), (cause) => {
+    const attempt = Effect.catchCause(Effect.asSome(call), (cause) => {
       tell(`a call of a workflow's client has ${outcomeOf(cause)}`)
       return Effect.succeedNone
     }) as Effect.Effect<Option.Option<A>, never, DurableActors.DurableActors> // each node of this run has the engine
@@ -57,7 +57,7 @@ export class Customers {
   /** Starts an execution, and makes those of its calls that belong to the present round. */
   begin(root: Program): Effect.Effect<void> {
     const { design: { tempo }, stage: { draws, tell } } = this.run
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const family = familyOf(root)
       for (const program of family) {
         const { body, number, version } = program
@@ -71,7 +71,7 @@ export class Customers {
           )
         )
       yield* together(signals("early").map(({ send }) => send))
-      const start = Effect.gen(this, function*() {
+      const start = Effect.gen({ self: this }, function*() {
         yield* this.start(root)
         for (const { send } of signals("late")) this.later.push(send)
         if (draws.chance(0.1)) this.later.push(this.pause(draws.pick(family)))
@@ -113,7 +113,7 @@ export class Customers {
   private onCue(name: string, send: Effect.Effect<void>): Effect.Effect<void> {
     const { design: { tempo }, stage: { draws } } = this.run
     const { cues } = this.journal
-    const cue = Effect.async<void>((resume) => void cues.push({ name, give: () => resume(Effect.void) }))
+    const cue = Effect.callback<void>((resume) => void cues.push({ name, give: () => resume(Effect.void) }))
     return Effect.flatMap(
       Effect.timeoutOption(cue, 2 * tempo),
       (asked) =>
@@ -123,7 +123,7 @@ export class Customers {
 
   /** Sometimes a second signal of the same name follows, which must change nothing. */
   private send(program: Program, { fails, name }: Signal): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { draws, tell } = this.run.stage
       const deferred = deferredOf(name)
       const token = DurableDeferred.tokenFromExecutionId(deferred, {
@@ -150,7 +150,7 @@ export class Customers {
 
   private pause(program: Program): Effect.Effect<unknown> {
     const { design: { tempo }, stage: { count, draws, tell } } = this.run
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       yield* this.insist(Effect.flatMap(this.refOf(program), DurableActors.pause), caller)
       tell(`execution ${program.number} is paused`)
       count("an execution is paused")

@@ -1,15 +1,15 @@
 /** The cases of limits, queues, repairs, shared children and short lifetimes. Each is judged by its ledger. */
-import * as PersistedQueue from "@effect/experimental/PersistedQueue"
-import * as RateLimiter from "@effect/experimental/RateLimiter"
-import * as Activity from "@effect/workflow/Activity"
-import * as DurableClock from "@effect/workflow/DurableClock"
-import * as DurableDeferred from "@effect/workflow/DurableDeferred"
-import * as DurableQueue from "@effect/workflow/DurableQueue"
-import * as Workflow from "@effect/workflow/Workflow"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as PersistedQueue from "effect/persistence/PersistedQueue"
+import * as RateLimiter from "effect/persistence/RateLimiter"
 import * as Schema from "effect/Schema"
+import * as Activity from "effect/workflow/Activity"
+import * as DurableClock from "effect/workflow/DurableClock"
+import * as DurableDeferred from "effect/workflow/DurableDeferred"
+import * as DurableQueue from "effect/workflow/DurableQueue"
+import * as Workflow from "effect/workflow/Workflow"
 import * as DurableActor from "../../../../../src/durable/actors/DurableActor.js"
 import * as DurableActors from "../../../../../src/durable/actors/DurableActors.js"
 import * as ActorWorkflows from "../../../../../src/durable/workflows/ActorWorkflows.js"
@@ -142,7 +142,7 @@ const poison: Kind = {
       retryDelay: () => Effect.succeed(Duration.seconds(1))
     }
     const take = Effect.flatMap(PersistedQueue.PersistedQueueStore, (store) => store.take(options))
-    const attempt = Effect.ignore(Effect.scoped(Effect.zipRight(take, Effect.fail("a planted failure"))))
+    const attempt = Effect.ignore(Effect.scoped(Effect.andThen(take, Effect.fail("a planted failure"))))
     // only a failure gives an item up, so a further attempt follows if the last one has lost its worker
     const loss = self.run.fleet.cluster.expectWarning("has lost its worker in attempt 2")
     const endOf = (defect: unknown): string => {
@@ -150,9 +150,9 @@ const poison: Kind = {
       return `given up in attempt ${loss.isLogged ? Math.min(attempts, 2) : attempts}`
     }
     return {
-      worker: Layer.scopedDiscard(Effect.forkScoped(Effect.forever(attempt))),
+      worker: Layer.effectDiscard(Effect.forkScoped(Effect.forever(attempt))),
       body: () =>
-        Effect.catchAllDefect(
+        Effect.catchDefect(
           queueOf(self).item,
           (defect) => self.step(endOf(defect))
         ),
@@ -286,7 +286,7 @@ const earlySignal: Kind = {
     moves: [
       self.signal("a", "go", "stale"),
       self.until("a", "absent"),
-      Effect.zipRight(self.signal("a", "other"), self.start("a")),
+      Effect.andThen(self.signal("a", "other"), self.start("a")),
       self.outlive,
       self.until("a", "waiting"),
       self.signal("a", "go", "fresh"),

@@ -6,7 +6,7 @@ import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import { ActorArchiveError } from "../../../../../cluster/internal/backup/error.js"
 import { archivedTables, type Frame } from "../../../../../cluster/internal/backup/format.js"
-import * as Durations from "../../../../../edition/time/Durations.js"
+import * as OldStream from "../../../../../old/Stream.js"
 import {
   isNote,
   type Ownership,
@@ -14,6 +14,7 @@ import {
   type View,
   type Write
 } from "../../../../../protocols/durable-actors/Rows.js"
+import * as Durations from "../../../../../time/Durations.js"
 import type { ActorStoreError, ActorStoreService, Range } from "../types.js"
 
 export type Failure = ActorArchiveError | ActorStoreError
@@ -33,7 +34,7 @@ export const persistently = <A, R>(
   attempts = Infinity
 ): Effect.Effect<A, ActorStoreError, R> =>
   pausesMillis.slice(0, attempts - 1).reduce(
-    (earlier, pause) => Effect.orElse(earlier, () => Effect.zipRight(Durations.sleep(pause), call)),
+    (earlier, pause) => Effect.catch(earlier, () => Effect.andThen(Durations.sleep(pause), call)),
     call
   )
 
@@ -103,7 +104,7 @@ export const pagesOf = (
   tables: ReadonlyArray<Table> = archivedTables
 ): Stream.Stream<Rows, ActorStoreError> => {
   const pages = (first: Range) =>
-    Stream.paginateChunkEffect(first, (range) =>
+    OldStream.paginateChunkEffect(first, (range) =>
       Effect.map(persistently(store.scan([range])), ([page]) => {
         const { hasMore, rows } = page!
         const last = rows.at(-1)
@@ -111,7 +112,7 @@ export const pagesOf = (
         const found = Chunk.of<Rows>({ _tag: "Rows", table: range.table, partition: range.partition, rows })
         return [found, hasMore ? Option.some({ ...range, after: last[0] }) : Option.none()]
       }))
-  return Stream.flatMap(Stream.fromIterable(tables), (table) => {
+  return OldStream.flatMap(Stream.fromIterable(tables), (table) => {
     const ranges = Array.from(
       { length: table === "schemas" ? 1 : store.partitions },
       (_, partition): Range => ({ table, partition, after: "", before: undefined, limit: pageRows })
@@ -120,6 +121,6 @@ export const pagesOf = (
     return Effect.map(
       persistently(store.scan(ranges.map((range) => ({ ...range, limit: 1 })))),
       (firsts) => ranges.filter((_, i) => firsts[i]!.rows.length > 0)
-    ).pipe(Stream.fromIterableEffect, Stream.flatMap(pages))
+    ).pipe(Stream.fromIterableEffect, OldStream.flatMap(pages))
   })
 }

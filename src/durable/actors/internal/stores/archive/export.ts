@@ -27,7 +27,7 @@ export const exportOf = (store: ActorStoreService): Stream.Stream<Uint8Array, Fa
   }))
 
 export const backupOf = (store: ActorStoreService, how: SnapshotLevel | "seal"): Stream.Stream<Uint8Array, Failure> =>
-  Stream.unwrapScoped(Effect.gen(function*() {
+  Stream.unwrap(Effect.gen(function*() {
     if (how === "seal") {
       yield* Effect.scoped(open(store, "latest")) // a store that can give no backup keeps serving
       yield* seal(store)

@@ -9,6 +9,7 @@ import * as Stream from "effect/Stream"
 import { ActorArchiveError } from "../../../../../cluster/internal/backup/error.js"
 import { Decoder, decoding } from "../../../../../cluster/internal/backup/format.js"
 import type { Manifest } from "../../../../../cluster/internal/backup/manifest.js"
+import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
 import { importerOf, isIncomplete, isUnused } from "../../../../../protocols/durable-actors/Imports.js"
 import type { Ownership, Write } from "../../../../../protocols/durable-actors/Rows.js"
 import { isNote, overheadBytes, ownedTables } from "../../../../../protocols/durable-actors/Rows.js"
@@ -40,7 +41,7 @@ export const importInto = <E, R>(
       Effect.gen(function*() {
         for (const frame of yield* decoding(() => decoder.push(piece))) {
           if (frame._tag === "Manifest") yield* warnOfOthers(frame.manifest)
-          if (frame._tag === "Epochs") target = yield* Effect.zipLeft(begin(store, frame.epochs), onBegun)
+          if (frame._tag === "Epochs") target = yield* Effect.tap(begin(store, frame.epochs), onBegun)
           if (frame._tag !== "Rows") continue
           const isOfArchive = ([key]: Rows["rows"][number]) => frame.table === "schemas" && isNote(key)
           // a tripwire among the Schemas is a leftover of an earlier import, and says nothing about these rows
@@ -71,7 +72,7 @@ export const importInto = <E, R>(
   })
 
 const warnOfOthers = ({ services }: Manifest): Effect.Effect<void> =>
-  services.length === 0 ? Effect.void : Effect.logWarning(
+  services.length === 0 ? Effect.void : ObservedLog.warning(
     `durable actors: the import leaves out the other services of the backup: ${
       services.map(({ name }) => name).join(", ")
     }. \`synod admin restore\` restores all of them`
@@ -99,7 +100,7 @@ const begin = (store: ActorStoreService, epochs: ReadonlyArray<number>): Effect.
         yield* expectEmpty(store) // a paused host may have written before the claim
       }
     }
-    const importer = importerOf(yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER))
+    const importer = importerOf(yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER, { halfOpen: true }))
     owners = yield* claim(store, owners, importer)
     const identity = yield* successorOf(identityIn(yield* viewOf(store)))
     yield* persistently(store.coordinate([note(identityKey, identity)], []))

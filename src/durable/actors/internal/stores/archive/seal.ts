@@ -1,6 +1,7 @@
 /** Seals: all partitions belong to an owner that no host claims, so no step commits any longer. */
 import * as Effect from "effect/Effect"
 import { ActorArchiveError } from "../../../../../cluster/internal/backup/error.js"
+import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
 import { isIncomplete, isSeal, moved, rolledBack } from "../../../../../protocols/durable-actors/Imports.js"
 import type { View } from "../../../../../protocols/durable-actors/Rows.js"
 import { markRow } from "../../rows/records.js"
@@ -28,7 +29,7 @@ export const seal = (store: ActorStoreService): Effect.Effect<void, Failure> =>
       if (view.partitions.some(({ owner }) => isIncomplete(owner))) return yield* incomplete
       const claims = claimsOf(view, (owner) => !isSeal(owner), moved)
       if (claims.length === 0) {
-        yield* Effect.logWarning("durable actors: the store is sealed for a move")
+        yield* ObservedLog.warning("durable actors: the store is sealed for a move")
         return yield* inform(store, view.partitions)
       }
       view = yield* persistently(store.coordinate([], claims))
@@ -59,7 +60,7 @@ export const unseal = (store: ActorStoreService): Effect.Effect<boolean, Failure
     ]
     const { partitions } = yield* persistently(store.coordinate(notes, claims))
     if (partitions.some(({ owner }) => isSeal(owner))) return yield* inUse
-    yield* Effect.logWarning(`durable actors: the store is no longer sealed, and ${pausedStore}`)
+    yield* ObservedLog.warning(`durable actors: the store is no longer sealed, and ${pausedStore}`)
     yield* inform(store, partitions)
     return true
   })

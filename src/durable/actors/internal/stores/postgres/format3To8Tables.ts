@@ -17,15 +17,15 @@
  *
  * @internal
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../../edition/time/Durations.js"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { boolean, onlyRow, reading, type Row, text } from "../../../../../postgres/columns.js"
 import { Refusal } from "../../../../../postgres/refusal.js"
 import { checkTables, type Layout, runMigrations } from "../../../../../postgres/schema.js"
 import { identifier, quoted } from "../../../../../postgres/sql.js"
 import { isIncomplete } from "../../../../../protocols/durable-actors/Imports.js"
+import * as Durations from "../../../../../time/Durations.js"
 import { addEras, hotTables, uniqueKey } from "./eras.js"
 import { recordHome } from "./home.js"
 import { layoutOf as jsonLayoutOf } from "./json.js"

@@ -15,13 +15,13 @@
  *
  * @internal
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { Buffer } from "node:buffer"
-import * as Durations from "../../../../../edition/time/Durations.js"
+import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
 import { boolean, onlyRow, orNull, reading, type Row, text } from "../../../../../postgres/columns.js"
 import {
   type Copy,
@@ -38,6 +38,7 @@ import type { Layout } from "../../../../../postgres/schema.js"
 import { exclusively } from "../../../../../postgres/schema.js"
 import { codeOf, identifier, quoted, reasonOf } from "../../../../../postgres/sql.js"
 import { isNote, type Write } from "../../../../../protocols/durable-actors/Rows.js"
+import * as Durations from "../../../../../time/Durations.js"
 import { markRow } from "../../rows/records.js"
 import { pauseKey } from "../../rows/rowKeys.js"
 import { eventOffsetKey, identityKey, markCopied, note, noteIn, successorOf } from "../lineage.js"
@@ -99,12 +100,12 @@ export const recordHome = (
       yield* write(sql, schema, 0, note(key, yield* successorOf(noteIn({ members }, key))))
     }
     if (copy === undefined) {
-      return yield* Effect.logWarning(`PostgreSQL: the schema ${schema} was renamed, and is now a store of its own`)
+      return yield* ObservedLog.warning(`PostgreSQL: the schema ${schema} was renamed, and is now a store of its own`)
     }
 
     for (const row of yield* markCopied({ members })) yield* write(sql, schema, 0, row)
     const news = `PostgreSQL: the store in the schema ${schema} ${origins[copy]}`
-    yield* Effect.logWarning((yield* pause(sql, schema)) ? `${news}. ${pausedCopy}` : news)
+    yield* ObservedLog.warning((yield* pause(sql, schema)) ? `${news}. ${pausedCopy}` : news)
   })
 
 /** The statements that create routines, by the names of these. */

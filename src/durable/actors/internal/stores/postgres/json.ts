@@ -10,11 +10,10 @@
  *
  * @internal
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
+import * as References from "effect/References"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { onlyRow, reading, type Row, text } from "../../../../../postgres/columns.js"
 import { refusedSetting } from "../../../../../postgres/habits.js"
 import * as Schema from "../../../../../postgres/schema.js"
@@ -31,7 +30,7 @@ export const prepareJson = (sql: SqlClient, name: string): Effect.Effect<void, A
     const schema = identifier(name)
     yield* bounded(checkTriggers(sql))
     // the store has logged the warnings about the server, and a host repeats this call
-    yield* bounded(Logger.withMinimumLogLevel(Schema.prepare(sql, layoutOf(name)), LogLevel.Error))
+    yield* bounded(Effect.provideService(Schema.prepare(sql, layoutOf(name)), References.MinimumLogLevel, "Error"))
     while ((yield* bounded(sql.unsafe(`SELECT 1 FROM ${schema}.json_backfill`))).length > 0) {
       yield* bounded(sql.unsafe(`CALL ${schema}.backfill_json()`))
     }
@@ -48,9 +47,10 @@ const checkTriggers = (sql: SqlClient) =>
   })
 
 const bounded = <A, E>(request: Effect.Effect<A, E>): Effect.Effect<A, ActorStoreError | E> =>
-  Effect.timeoutFail(request, {
+  Effect.timeoutOrElse(request, {
     duration: "30 seconds",
-    onTimeout: () => new ActorStoreError({ detail: "PostgreSQL, the option sql: no answer within 30 seconds" })
+    orElse: () =>
+      Effect.fail(new ActorStoreError({ detail: "PostgreSQL, the option sql: no answer within 30 seconds" }))
   })
 
 const explained = (error: SqlError): ActorStoreError =>

@@ -10,9 +10,10 @@
  *
  * @internal
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import { onlyRow, orNull, reading, type Row, type Rows, text } from "../../../../../postgres/columns.js"
 import { hiding, server, serverWaiting } from "../../../../../postgres/sql.js"
 import { ownedTables, sharedTables, type Table } from "../../../../../protocols/durable-actors/Rows.js"
@@ -126,7 +127,7 @@ export class MarkerWatch {
   private checkIfDue(): Effect.Effect<void> {
     if (this.now() - this.checkedAt < checkMillis) return Effect.void
     this.checkedAt = this.now()
-    return Effect.asVoid(Effect.forkDaemon(Effect.ignore(this.check())))
+    return Effect.asVoid(Microtask.forkDetach(Effect.ignore(this.check())))
   }
 
   private check(): Effect.Effect<void, ActorStoreError> {

@@ -9,11 +9,12 @@
  *
  * @internal
  */
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
+import type { SqlError } from "effect/sql/SqlError"
 import { Buffer } from "node:buffer"
-import { sqlError } from "../../../../../edition/Postgres.js"
+import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
+import { sqlError } from "../../../../../postgres/client.js"
 import type { Rows } from "../../../../../postgres/columns.js"
 import * as Columns from "../../../../../postgres/columns.js"
 import { detailOf, refusalOf } from "../../../../../postgres/refusal.js"
@@ -161,7 +162,7 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
   const seal = (view: View<Uint8Array>, known: typeof seen): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
     Effect.gen(function*() {
       if (yield* isNewStore(run, view, settings)) isReset = true
-      yield* Effect.logError(isReset ? resetNotice : lossNotice)
+      yield* ObservedLog.error(isReset ? resetNotice : lossNotice)
       if (isReset) return view
       for (const one of known) if (one !== undefined) one.loss = { at: timelineOf(view) } // until no host has a partition
       const next = (epoch: number, partition: number) => Math.max(epoch, known[partition]?.epoch ?? 0) + 1
@@ -204,13 +205,13 @@ export const callsOf = (runner: Runner, settings: Settings): Calls => {
       checkCoordinate(limits, writes, claims) ?? Effect.suspend(() => {
         const changed = change(writes, claims.map((one) => ({ ...one, next: one.epoch + 1 })), boundTo())
         const isDue = writes.length > 0 && isAuditDue(audited, { failures, server: boundTo(), at: now() })
-        return isDue || claims.length > 0 ? Effect.zipRight(audit, changed) : changed
+        return isDue || claims.length > 0 ? Effect.andThen(audit, changed) : changed
       }),
     // after a failure another server may answer, and a batch may have what a lost commit has sent
     commit: (batches, expected) =>
       checkCommit(limits, batches) ?? Effect.suspend(() => {
         const committed = commit(batches, expected)
-        return audited.failures === failures ? committed : Effect.zipRight(audit, committed)
+        return audited.failures === failures ? committed : Effect.andThen(audit, committed)
       }),
     ...readsOf(run, statements, watch, settings)
   })

@@ -3,9 +3,9 @@
  *
  * @internal
  */
-import type { SqlClient } from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { boolean, integer, onlyRow, orNull, reading, type Row, text } from "../../../../../postgres/columns.js"
 import type { Refusal } from "../../../../../postgres/refusal.js"
 import * as Schema from "../../../../../postgres/schema.js"
@@ -101,7 +101,7 @@ export const prepare = (
 ): Effect.Effect<number, StartError> =>
   Effect.gen(function*() {
     const layout = layoutOf(schema, wanted ?? defaultPartitions)
-    yield* Effect.catchAll(Schema.prepare(sql, layout), (error) => withRemedy(sql, layout, error))
+    yield* Effect.catch(Schema.prepare(sql, layout), (error) => withRemedy(sql, layout, error))
     yield* checkRoutines(sql, layout)
     yield* settle(sql, layout, [jsonLayoutOf(schema)])
     const [count, last] = yield* reading(

@@ -3,11 +3,10 @@
  *
  * @internal
  */
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
-import * as Sides from "../../../../../edition/Sides.js"
+import type { SqlError } from "effect/sql/SqlError"
 import { Runner } from "../../../../../postgres/runner.js"
 import type { Session, Sessions } from "../../../../../postgres/sessions.js"
 import { waitMillisOf } from "../../../../../postgres/sql.js"
@@ -23,14 +22,14 @@ export const repeatableRead = (
     let problem: SqlError | undefined
     let isBusy = false
     let isOver = false
-    const lent = (session: Session) => Either.right({ ...session, release: () => {} })
+    const lent = (session: Session) => Result.succeed({ ...session, release: () => {} })
     const runner = new Runner((onTaken, isWanted, onRefused) => {
       if (held !== undefined) return onTaken(lent(held))
       sessions(
         (taken) => {
-          if (Either.isLeft(taken)) onTaken(taken)
-          else if (isOver) Sides.right(taken).release()
-          else onTaken(lent(held = Sides.right(taken)))
+          if (Result.isFailure(taken)) onTaken(taken)
+          else if (isOver) taken.success.release()
+          else onTaken(lent(held = taken.success))
         },
         isWanted,
         onRefused

@@ -1,9 +1,9 @@
 /** Tells a durable verdict to the locked actors and then to the record, and deletes it when all have acknowledged it. */
 import * as Effect from "effect/Effect"
 import { interrupt } from "../../../../../actor/internal/fiber.js"
-import * as Durations from "../../../../../edition/time/Durations.js"
 import * as Protocol from "../../../../../protocols/transactions/Transactions.js"
 import type { Announcement, Notice } from "../../../../../protocols/transactions/Types.js"
+import * as Durations from "../../../../../time/Durations.js"
 import type { Caller } from "../../calls/Caller.js"
 import type { Delivery, Epoch } from "../../partition/Epoch.js"
 import * as records from "../../rows/records.js"
@@ -30,7 +30,7 @@ export const announce = (ledger: Ledger, caller: Caller, verdict: Verdict): void
     // the next owner announces the verdict again, so this one must not keep its node from stopping
     const onClose = (): void => void (fiber && interrupt(fiber))
     epoch.onClose.add(onClose)
-    const fiber = epoch.run(failures === 0 ? call : Effect.zipRight(Durations.sleep(delay), call), (exit) => {
+    const fiber = epoch.run(failures === 0 ? call : Effect.andThen(Durations.sleep(delay), call), (exit) => {
       epoch.onClose.delete(onClose)
       if (!epoch.isOpen) return
       if (exit._tag === "Failure") return tasks.soon(() => epoch.isOpen && tell(notice, failures + 1))

@@ -9,11 +9,10 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import type { NodeId } from "../../../../../core/NodeId.js"
-import * as Sides from "../../../../../edition/Sides.js"
 import { decodeSync, encodeSync } from "../../../../../network/Codec.js"
 import { blob, varint } from "../../../../../network/codec/combinators.js"
 import type { JoinOptions, NetworkService } from "../../../../../network/Network.js"
@@ -91,8 +90,8 @@ export const inParts = (network: NetworkService, { maxBytes, mayBeLong, nodes }:
       const receive = (from: NodeId, message: M): void => {
         if (!(message instanceof MessagePart)) return options.receive(from, message)
         const whole = assemblies.get(from)?.add(message)
-        const decoded = whole && Either.try(() => decodeSync(codec, whole)) // a faulty node may send any bytes
-        if (decoded !== undefined && Either.isRight(decoded)) options.receive(from, Sides.right(decoded))
+        const decoded = whole && Result.try(() => decodeSync(codec, whole)) // a faulty node may send any bytes
+        if (decoded !== undefined && Result.isSuccess(decoded)) options.receive(from, decoded.success)
       }
       const joining = network.join({ ...options, codec: withSideMessages(codec, [partKind]), receive })
       return Effect.map(joining, (endpoint) => ({

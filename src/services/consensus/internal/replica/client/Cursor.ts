@@ -11,7 +11,8 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
-import * as Callers from "../../../../../edition/Callers.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
+import * as OldStream from "../../../../../old/Stream.js"
 import type { Applied } from "../../../ReplicatedStateMachine.js"
 import { Compacted, Unavailable } from "../../../ReplicatedStateMachine.js"
 
@@ -73,7 +74,7 @@ export class Cursor<C, R> {
   }
 
   /** Waits until `take` may have something to return. Only one fiber may wait. */
-  readonly ready: Effect.Effect<void> = Callers.callback<void>((resume) => {
+  readonly ready: Effect.Effect<void> = Microtask.callback<void>((resume) => {
     this.wake = () => resume(Effect.void)
     this.wakeIfReady()
     return Effect.sync(() => {
@@ -120,13 +121,13 @@ export const scopedCursor = <C, R>(open: () => Cursor<C, R>): Effect.Effect<Curs
 
 /** The commands of a cursor that is open for as long as the stream runs. */
 export const streamOf = <C, R>(open: () => Cursor<C, R>): Stream.Stream<Applied<C, R>, Compacted | Unavailable> =>
-  Stream.unwrapScoped(Effect.map(scopedCursor(open), commandsOf))
+  Stream.unwrap(Effect.map(scopedCursor(open), commandsOf))
 
 const commandsOf = <C, R>(cursor: Cursor<C, R>): Stream.Stream<Applied<C, R>, Compacted | Unavailable> => {
   const pull: Effect.Effect<Chunk.Chunk<Applied<C, R>>, Option.Option<Compacted | Unavailable>> = Effect.suspend(() => {
     const taken = cursor.take()
     if (!Array.isArray(taken)) return Effect.fail(Option.some(taken))
-    return taken.length > 0 ? Effect.succeed(Chunk.unsafeFromArray(taken)) : Effect.zipRight(cursor.ready, pull)
+    return taken.length > 0 ? Effect.succeed(Chunk.fromArrayUnsafe(taken)) : Effect.andThen(cursor.ready, pull)
   })
-  return Stream.repeatEffectChunkOption(pull)
+  return OldStream.repeatEffectChunkOption(pull)
 }

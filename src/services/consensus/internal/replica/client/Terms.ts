@@ -11,7 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Stream from "effect/Stream"
 import { admits } from "../../../../../core/internal/fence.js"
-import * as Callers from "../../../../../edition/Callers.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import type { Fences, HeldLock, Holder, Introduction } from "../../../../internal/heldLocks.js"
 import type { Status } from "../../../ReplicaStatus.js"
 import type { Client } from "./Client.js"
@@ -34,7 +34,7 @@ export class Terms {
   tell(holder: Holder, timeout: number): Effect.Effect<void, "Unreachable"> {
     return holder.session <= this.told ?
       Effect.void :
-      Callers.callback((resume) =>
+      Microtask.callback((resume) =>
         this.client.raiseFences([holder], timeout, (outcome) => {
           if (Exit.isFailure(outcome)) return resume(unreachable)
           this.told = Math.max(this.told, holder.session)
@@ -46,7 +46,7 @@ export class Terms {
   /** Whether a later leader has told the electing machine of its term. */
   isReplaced({ service, session }: Holder, timeout?: number): Effect.Effect<boolean, "Unreachable"> {
     const { reads } = this.client
-    return Callers.callback((resume) =>
+    return Microtask.callback((resume) =>
       reads.read(
         () => !admits(reads.shown()?.machine.fences?.get(service), session),
         (outcome) => resume(Effect.mapError(outcome, () => "Unreachable" as const)),
@@ -84,7 +84,7 @@ export class TermHold implements HeldLock {
       return Effect.as(told, { holder, isNews: theirs?.revision !== holder.fence.revision })
     }
 
-    return Effect.map(Effect.zipRight(told, terms.isReplaced(holder, timeout)), (isReplaced) => {
+    return Effect.map(Effect.andThen(told, terms.isReplaced(holder, timeout)), (isReplaced) => {
       if (!isReplaced) return { holder: { ...holder, replaces: theirs.revision }, isNews: true }
       this.isLost = true
       return undefined

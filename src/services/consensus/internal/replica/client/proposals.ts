@@ -5,7 +5,8 @@
  */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../../core/NodeId.js"
-import * as AsyncContext from "../../../../../edition/AsyncContext.js"
+import * as AsyncContext from "../../../../../fibers/AsyncContext.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "../algorithm.js"
 import { isAdministered } from "../algorithms/membershipCodec.js"
@@ -39,7 +40,7 @@ export class Alarm {
     this.onRing?.()
   }
 
-  readonly wait: Effect.Effect<void> = Effect.async<void>((resume) => {
+  readonly wait: Effect.Effect<void> = Microtask.callback<void>((resume) => {
     if (this.isSet) return resume(Effect.void)
     this.onRing = () => {
       this.onRing = undefined
@@ -55,11 +56,11 @@ export class Alarm {
 export const ticking = (alarm: Alarm, client: { readonly isBusy: boolean; tick(): void }): Effect.Effect<never> => {
   const round: Effect.Effect<void> = Effect.suspend(() => {
     client.tick()
-    if (client.isBusy) return Effect.zipRight(Effect.sleep(tickMillis), round)
+    if (client.isBusy) return Effect.andThen(Effect.sleep(tickMillis), round)
     alarm.clear()
     return Effect.void
   })
-  return Effect.forever(Effect.zipRight(alarm.wait, Effect.zipRight(Effect.sleep(tickMillis), round)))
+  return Microtask.forever(Effect.andThen(alarm.wait, Effect.andThen(Effect.sleep(tickMillis), round)))
 }
 
 /** The functions of its replica that the client uses, apart from the node. */

@@ -7,8 +7,8 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
-import * as Callers from "../../../../../edition/Callers.js"
-import * as Causes from "../../../../../edition/Causes.js"
+import * as Causes from "../../../../../fibers/Causes.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import type { HeldLock, Introduction } from "../../../../internal/heldLocks.js"
 import { Consensus, type Outcome, type OutcomeUnknown, Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Machine } from "../machine.js"
@@ -58,7 +58,7 @@ export class UnderLocks<S, C, R> {
     const end = () => ends.forEach((one) => one())
     let isSent = false
     const send = (found: ReadonlyArray<Introduction | undefined>) =>
-      Callers.callback<R, Unavailable | OutcomeUnknown>((resume) => {
+      Microtask.callback<R, Unavailable | OutcomeUnknown>((resume) => {
         const gone = locks.find(({ isLost }) => isLost)
         if (gone !== undefined) return resume(Effect.fail(lost(gone)))
         isSent = true
@@ -90,7 +90,7 @@ export class UnderLocks<S, C, R> {
       const holders = found.flatMap((one) => one?.isNews === true ? one.holder : [])
       return holders.length === 0 ?
         Effect.sync(left) :
-        Callers.callback<number, Unavailable>((resume) =>
+        Microtask.callback<number, Unavailable>((resume) =>
           this.client.raiseFences(holders, left(), (outcome) => {
             const error = errorOf(outcome)
             if (error === undefined) return resume(Effect.sync(left))

@@ -1,5 +1,5 @@
 /** What an engine of states on disk provides, and the definition of a machine on it. */
-import * as Effect from "effect/Effect"
+import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Scrub } from "../../../../../storage/internal/Salvage.js"
 import type { OpenError, StorageCorrupt, StorageFailed } from "../../../../../storage/StorageError.js"

@@ -15,6 +15,7 @@ import * as Random from "effect/Random"
 import { Buffer } from "node:buffer"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import { PageLost } from "../../../../../core/Pages.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import { Reader, Writer } from "../../../../../network/Codec.js"
 import type { Endpoint } from "../../../../../network/Network.js"
 import { checksum } from "../../../../../storage/internal/Checksum.js"
@@ -104,7 +105,7 @@ export class DiskExchange {
     else if (message instanceof PieceSent) {
       const { answer } = this
       if (answer?.id === message.id && answer.piece === message.piece) {
-        Deferred.unsafeDone(answer.sent, Effect.succeed(message))
+        Deferred.doneUnsafe(answer.sent, Effect.succeed(message))
       }
     } else return false
     return true
@@ -127,7 +128,7 @@ export class DiskExchange {
   }
 
   /** Ends the copies that nobody reads. Each of them keeps the disk from reclaiming space. */
-  readonly expiring: Effect.Effect<never> = Effect.forever(Effect.delay(
+  readonly expiring: Effect.Effect<never> = Microtask.forever(Effect.delay(
     Effect.sync(() => {
       for (const [receiver, copy] of this.copies) {
         if (copy.isIdle) this.end(receiver)
@@ -156,8 +157,8 @@ export class DiskExchange {
     totalBytes: number,
     add: (piece: Uint8Array) => Effect.Effect<void, StorageFailed>
   ): Effect.Effect<string | undefined, PageLost | StorageFailed> {
-    return Effect.gen(this, function*() {
-      const id = yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER)
+    return Effect.gen({ self: this }, function*() {
+      const id = yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER, { halfOpen: true })
       const parts: Array<Uint8Array> = []
       let [bytes, sum] = [0, 0]
       let next = yield* this.ask(from, id, 0)
@@ -186,10 +187,10 @@ export class DiskExchange {
     return Effect.map(Deferred.make<PieceSent>(), (sent) => {
       this.answer = { id, piece, sent }
       this.send(from, new PieceWanted(id, piece))
-      return Effect.gen(this, function*() {
+      return Effect.gen({ self: this }, function*() {
         for (let attempt = 0; attempt < attempts; attempt++) {
           if (attempt > 0) this.send(from, new PieceWanted(id, piece))
-          const answered = yield* Effect.timeoutOption(Deferred.await(sent), patienceMillis)
+          const answered = yield* Effect.timeoutOption(Microtask.awaitDeferred(sent), patienceMillis)
           if (answered._tag === "Some") return answered.value
           this.progress &&= { ...this.progress, problem: `${from} does not answer the request for piece ${piece}` }
         }

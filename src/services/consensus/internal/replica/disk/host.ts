@@ -11,15 +11,16 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import { PageLost } from "../../../../../core/Pages.js"
-import { makeMutex } from "../../../../../edition/Waits.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
+import { makeMutex } from "../../../../../fibers/Waits.js"
 import { type Codec, Reader, Writer } from "../../../../../network/Codec.js"
+import * as OldEffect from "../../../../../old/Effect.js"
 import { statesName } from "../../../../../storage/internal/FileStorage.js"
 import { codeOf } from "../../../../../storage/internal/FileSystem.js"
 import type { Journal } from "../../../../../storage/Storage.js"
@@ -72,7 +73,7 @@ export const isHeldNext = ({ bytes, offset }: Reader): boolean => head.every((by
 
 interface Opened<T> {
   readonly ledger: DiskLedger<T>
-  readonly scope: Scope.CloseableScope
+  readonly scope: Scope.Closeable
 }
 
 export class DiskHost<T> implements Disk<Held<T>> {
@@ -135,7 +136,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   constructor(private readonly engine: Engine<T>) {}
 
   readonly open = (journal: Journal, node: string, isReadOnly = false): Effect.Effect<void, OpenError, Scope.Scope> =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const { folder } = journal
       if (folder === undefined) {
         const cause = new Error("the storage has no files; provide Storage.layerFile")
@@ -160,10 +161,10 @@ export class DiskHost<T> implements Disk<Held<T>> {
         return this.changing(Effect.ignore(removal))
       })
       // also a state that is received later closes only after its users, which would take that for a failure of the disk
-      this.scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+      this.scope = yield* Scope.fork(yield* Effect.scope, "sequential")
       // a state that is being opened would be closed before its first read
       yield* Effect.addFinalizer(() => this.changing(Effect.sync(() => this.scope = undefined)))
-      yield* Effect.forkScoped(Effect.interruptible(this.exchange.expiring))
+      yield* Microtask.forkScoped(Effect.interruptible(this.exchange.expiring))
       for (const one of this.damaged.keys()) if (!this.found.includes(one)) this.damaged.delete(one)
       const needsFirst = this.found.length === 0 || this.lacksFirst
       this.lacksFirst = false
@@ -207,7 +208,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
     this.condemn(this.current, new StateOutvoted({ file: `${this.root}/${this.current}`, offset: 0, detail }))
 
   setAside({ folder }: Held<T>): Effect.Effect<string | undefined, StorageFailed> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const state = this.opened.get(folder)
       this.exchange.forget()
       this.unused = undefined
@@ -231,13 +232,13 @@ export class DiskHost<T> implements Disk<Held<T>> {
 
   /** The caller holds `changing`. */
   private openFolder(folder: number): Effect.Effect<DiskLedger<T>, OpenError> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (this.scope === undefined) return yield* Effect.interrupt // the node has ended
       const path = `${this.root}/${folder}`
       yield* this.files(() => this.medium.mkdir(path))
-      const scope = yield* Scope.fork(this.scope, ExecutionStrategy.sequential)
+      const scope = yield* Scope.fork(this.scope, "sequential")
       const { device, isReadOnly = false } = this.medium
-      const ledger = yield* Scope.extend(this.engine.open(path), scope).pipe(
+      const ledger = yield* Scope.provide(this.engine.open(path), scope).pipe(
         (opening) => device === undefined ? opening : Effect.provideService(opening, OtherDevice, device),
         Effect.provideService(OnlyReading, isReadOnly),
         Effect.flatMap((state) => undamaged(() => this.ledgerOf(state, path, folder > 0))),
@@ -350,7 +351,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   confirm(held: Held<T>): void {
     const ledger = this.opened.get(held.folder)?.ledger
     // a state that cannot be written keeps its doubt, and its next command reports the failure
-    if (ledger?.state.digest !== undefined && this.damageOf(held) === undefined) Either.try(() => ledger.confirm())
+    if (ledger?.state.digest !== undefined && this.damageOf(held) === undefined) Result.try(() => ledger.confirm())
   }
 
   readonly flush: Effect.Effect<void, StorageFailed> = Effect.suspend(() => {
@@ -398,7 +399,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
     }
     let state: Held<T> | undefined
     try {
-      yield Effect.gen(this, function*() {
+      yield Effect.gen({ self: this }, function*() {
         // `release` deletes only a state that was opened
         const ledger = yield* this.changing(Effect.uninterruptible(this.openFolder(folder)))
         const lost = (reason: string) => Effect.fail(new PageLost(`of the state of ${from}`, reason))
@@ -410,7 +411,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
         }
         if (ledger.position < least || ledger.floor > index) yield* lost("the copy does not continue the snapshot")
         state = new Held(this, folder, ledger.position, bytes)
-      }).pipe(Effect.catchAllDefect(Effect.fail)) // a read of the new state throws if its disk fails
+      }).pipe(Effect.catchDefect(Effect.fail)) // a read of the new state throws if its disk fails
       return { state: state!, release } // the effect has succeeded
     } finally {
       if (state === undefined) release()
@@ -457,7 +458,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       this.opened.delete(folder)
       if (folder < this.current) this.exchange.forget() // other members may be copying it
       this.dropped = Math.max(this.dropped, folder)
-      return Effect.zipRight(
+      return Effect.andThen(
         Scope.close(state.scope, Exit.void),
         this.damaged.has(folder) ? Effect.void : this.files(() => this.medium.removeAll(`${this.root}/${folder}`))
       )
@@ -467,7 +468,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
 
 /** Reads from a state. Damage becomes an error. */
 const undamaged = <A>(read: () => A): Effect.Effect<A, StorageCorrupt> =>
-  Effect.catchSomeDefect(
+  OldEffect.catchSomeDefect(
     Effect.sync(read),
     (defect) => defect instanceof StorageCorrupt ? Option.some(Effect.fail(defect)) : Option.none()
   )

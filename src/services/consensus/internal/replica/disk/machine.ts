@@ -4,10 +4,10 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import { constVoid } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
 import { Writer } from "../../../../../network/Codec.js"
 import { machine } from "../../../StateMachine.js"
 import { encodeResult } from "../batch.js"
@@ -28,7 +28,7 @@ export const diskMachine = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
 const assertFinished = (returned: unknown): void => {
   const isPromise = Predicate.isPromiseLike(returned)
   if (isPromise) returned.then(constVoid, constVoid) // its next write throws, which must not end the process
-  const isLazy = Effect.isEffect(returned) && !Option.isOption(returned) && !Either.isEither(returned)
+  const isLazy = Effect.isEffect(returned) && !Option.isOption(returned) && !Result.isResult(returned)
   if (isPromise || isLazy || Object.prototype.toString.call(returned) === "[object Generator]") {
     throw new TypeError(
       "a migration must change the data before it returns; it returned a Promise, an Effect or a generator"

@@ -18,6 +18,7 @@ import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import { fingerprint } from "../../../../../core/Canonical.js"
 import type { NodeId } from "../../../../../core/NodeId.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import { undeclaring } from "../../../../../network/codec/translation/declared.js"
 import type { Endpoint } from "../../../../../network/Network.js"
 import { CurrentProblems, type Problems } from "../../../../../node/internal/Problems.js"
@@ -187,14 +188,14 @@ export class DivergenceCheck<S, C, R> {
     const at = result instanceof Marked ? (result as Marked<S>).take() : undefined // a mark of this machine
     if (at === undefined) return
     this.isDigesting = true
-    Queue.unsafeOffer(this.captured, { index, at })
+    Queue.offerUnsafe(this.captured, { index, at })
   }
 
   /** Digests the latest mark, repeatedly. */
   readonly digesting: Effect.Effect<never> = Effect.suspend(() =>
-    Effect.forever(
+    Microtask.forever(
       Effect.flatMap(Queue.take(this.captured), (captured) =>
-        Effect.catchAllDefect(
+        Effect.catchDefect(
           this.digest(captured),
           (defect) =>
             Effect.sync(() => {
@@ -228,7 +229,7 @@ export class DivergenceCheck<S, C, R> {
         const passed = now() - begun
         if (step.done !== true && passed < sliceMillis) continue
         millis += passed
-        if (step.done !== true) return Effect.zipRight(Effect.sleep(pauseMillis), slice)
+        if (step.done !== true) return Effect.andThen(Effect.sleep(pauseMillis), slice)
         const digest = step.value.number(at.revision).number(at.version).toString()
         this.mark(index).own = { revision: at.revision, at: now() }
         const { disk } = this.machine
@@ -339,7 +340,7 @@ export class DivergenceCheck<S, C, R> {
   }
 
   /** Handles what is due. */
-  readonly looking: Effect.Effect<never> = Effect.forever(
+  readonly looking: Effect.Effect<never> = Microtask.forever(
     Effect.suspend(() => {
       const { isAssumed, version } = this.port.state() ?? { isAssumed: minVersionOf(this.machine) > 1, version: 1 }
       const isMigrating = isAssumed === true || stageAt(this.machine, version) !== undefined
@@ -433,10 +434,10 @@ export const oversee = <S, C, R>(
     const divergenceCheck = new DivergenceCheck(
       machine,
       port,
-      yield* Queue.sliding<Captured<S>>(1),
+      yield* Microtask.queue<Captured<S>>({ capacity: 1, strategy: "sliding" }),
       yield* CurrentProblems
     )
-    yield* Effect.forkScoped(divergenceCheck.digesting)
-    yield* Effect.forkScoped(divergenceCheck.looking)
+    yield* Microtask.forkScoped(divergenceCheck.digesting)
+    yield* Microtask.forkScoped(divergenceCheck.looking)
     return divergenceCheck
   })

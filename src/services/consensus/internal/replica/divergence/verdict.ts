@@ -6,6 +6,7 @@
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
+import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
 import { Reader, Writer } from "../../../../../network/Codec.js"
 import { cut } from "../../../../../node/internal/Fragments.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
@@ -33,8 +34,8 @@ export const condemnAtClose = (
     return journal.append(cut(record, 0, record.length)).pipe(
       // the queue only shrinks now
       Effect.retry({ while: ({ _tag }) => _tag === "StorageOverloaded", schedule: Schedule.spaced(20), times: 3_000 }),
-      Effect.catchAll(({ message }) =>
-        Effect.logError(`${node}: could not mark its data as unusable, so it may start from them again: ${message}`)
+      Effect.catch(({ message }) =>
+        ObservedLog.error(`${node}: could not mark its data as unusable, so it may start from them again: ${message}`)
       )
     )
   })

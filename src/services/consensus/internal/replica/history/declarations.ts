@@ -7,16 +7,17 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
-import * as Runtime from "effect/Runtime"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import type { NodeId } from "../../../../../core/NodeId.js"
+import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
 import * as Codec from "../../../../../network/Codec.js"
 import type { Endpoint, NetworkService } from "../../../../../network/Network.js"
 import type { History } from "../../../../../node/internal/identity/rules.js"
 
 const decode = Schema.decodeUnknownOption(
-  Schema.parseJson(Schema.Array(Schema.Tuple(Schema.String, Schema.Array(Schema.Number))))
+  Schema.fromJsonString(Schema.Array(Schema.Tuple([Schema.String, Schema.Array(Schema.Number)])))
 )
 
 const plain = Codec.fromSchema(Schema.Boolean)
@@ -34,10 +35,10 @@ export type Entries = ReadonlyMap<string, History>
 class Channel {
   users = 0
   readonly own = new Map<string, History>()
-  private joined: Scope.CloseableScope | undefined
+  private joined: Scope.Closeable | undefined
   endpoint: Pick<Endpoint<never>, "isReachedBy" | "peer" | "reachable"> | undefined
   private readonly heard = new Map<NodeId, { readonly text: string; readonly all: Entries | "unreadable" }>()
-  private readonly lock = Effect.unsafeMakeSemaphore(1)
+  private readonly lock = Semaphore.makeUnsafe(1)
 
   constructor(private readonly network: NetworkService, private readonly node: NodeId) {}
 
@@ -58,17 +59,17 @@ class Channel {
   }
 
   /** A channel is declared when it is joined, so each change joins it again. The networks do that without a pause. */
-  readonly update: Effect.Effect<void> = Effect.gen(this, function*() {
+  readonly update: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     if (this.joined !== undefined) yield* Scope.close(this.joined, Exit.void)
     if (this.users === 0) return
     const scope = this.joined = yield* Scope.make()
     const codec = { ...plain, declaration: JSON.stringify([...this.own]), under: () => plain.decode }
     const options = { node: this.node, channel: "synod/histories", codec, receive: () => {} }
-    this.endpoint = yield* Scope.extend(this.network.join(options), scope)
+    this.endpoint = yield* Scope.provide(this.network.join(options), scope)
   }).pipe(
-    Effect.catchAll(({ message, reason }) =>
+    Effect.catch(({ message, reason }) =>
       // for any other reason the start of the node fails too
-      reason === "taken" ? Effect.logWarning(`${this.node} cannot declare its history: ${message}`) : Effect.void
+      reason === "taken" ? ObservedLog.warning(`${this.node} cannot declare its history: ${message}`) : Effect.void
     ),
     this.lock.withPermits(1),
     Effect.uninterruptible
@@ -86,7 +87,7 @@ export const share = (
     const ofNetwork = channels.get(network) ?? new Map<NodeId, Channel>()
     const channel = ofNetwork.get(node) ?? new Channel(network, node)
     channels.set(network, ofNetwork.set(node, channel))
-    const fork = Runtime.runFork(yield* Effect.runtime<never>())
+    const fork = Effect.runForkWith(yield* Effect.context<never>())
     channel.users++
     yield* Effect.addFinalizer(() => {
       // the history of a machine stays declared, because its last messages may still be on their way

@@ -59,9 +59,9 @@ export interface Siblings {
 }
 
 /** Only a `ClusterNode` provides it. Machines on a bare `Consensus` know nothing of each other. */
-export class CurrentSiblings extends Context.Reference<CurrentSiblings>()("synod/internal/Siblings", {
+export const CurrentSiblings = Context.Reference("synod/internal/Siblings", {
   defaultValue: (): Siblings | undefined => undefined
-}) {}
+})
 
 /** Returns undefined unless the replica has siblings, and its algorithm admits new members. */
 export const make = <S, C, R, P extends Replicating<S, C, R>>(

@@ -15,10 +15,10 @@ import type { History } from "../../../../../node/internal/identity/rules.js"
 import { type Entries, share } from "../history/declarations.js"
 
 /** Pairs of a name and a sorted list of members. */
-const Lists = Schema.Array(Schema.Tuple(Schema.String, Schema.Array(Schema.String)))
+const Lists = Schema.Array(Schema.Tuple([Schema.String, Schema.Array(Schema.String)]))
 
 /** Pairs of a machine and its generation, which `cluster/internal/pastData` explains. */
-export const Generations = Schema.Array(Schema.Tuple(Schema.String, Schema.Int))
+export const Generations = Schema.Array(Schema.Tuple([Schema.String, Schema.Int]))
 
 /** That a node has met a peer with another history of a machine. `cluster/internal/rivalry` has the rules. */
 export const Meeting = Schema.Struct({
@@ -106,7 +106,7 @@ export interface NodeDeclarations {
 
 const prefix = "synod/node/"
 
-const decode = Schema.decodeUnknownOption(Schema.parseJson(NodeDeclaration))
+const decode = Schema.decodeUnknownOption(Schema.fromJsonString(NodeDeclaration))
 
 const empty: NodeDeclaration = {
   machines: [],

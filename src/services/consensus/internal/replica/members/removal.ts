@@ -14,6 +14,8 @@ import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../../core/NodeId.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
 import * as Codec from "../../../../../network/Codec.js"
 import type { NetworkService } from "../../../../../network/Network.js"
 import type { Status } from "../../../ReplicatedStateMachine.js"
@@ -27,7 +29,7 @@ export interface Removal {
   readonly isConnected: (node: NodeId) => boolean
 }
 
-const Message = Schema.Literal("question", "member", "removed")
+const Message = Schema.Literals(["question", "member", "removed"])
 
 const askMillis = 1_000
 
@@ -43,12 +45,12 @@ export const follow = (
 ): Effect.Effect<Removal, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { node } = yield* replica.status
-    const inbox = yield* Queue.sliding<readonly [NodeId, typeof Message.Type]>(64)
+    const inbox = yield* Microtask.queue<readonly [NodeId, typeof Message.Type]>({ capacity: 64, strategy: "sliding" })
     const endpoint = yield* Effect.orDie(network.join({ // the network hosts this node, and the channel is free
       node,
       channel,
       codec: Codec.fromSchema(Message),
-      receive: (from, message) => void Queue.unsafeOffer(inbox, [from, message])
+      receive: (from, message) => void Queue.offerUnsafe(inbox, [from, message])
     }))
     /** The commit index of this node when it learnt of its removal. */
     let removedAt: number | undefined
@@ -56,7 +58,7 @@ export const follow = (
     const learn = ({ commitIndex }: Status) => {
       const isNew = removedAt === undefined
       removedAt = commitIndex
-      return isNew ? Effect.logWarning(`${node}: ${sentence}`) : Effect.void
+      return isNew ? ObservedLog.warning(`${node}: ${sentence}`) : Effect.void
     }
     const serve = Effect.gen(function*() {
       const [from, message] = yield* Queue.take(inbox)
@@ -83,8 +85,8 @@ export const follow = (
         if (other !== node && endpoint.peer?.(other)?.declaration !== undefined) endpoint.send(other, "question")
       }
     })
-    yield* Effect.forkScoped(Effect.forever(Effect.ignore(serve)))
-    yield* Effect.forkScoped(Effect.forever(Effect.delay(ask, askMillis)))
+    yield* Microtask.forkScoped(Microtask.forever(Effect.ignore(serve)))
+    yield* Microtask.forkScoped(Microtask.forever(Effect.delay(ask, askMillis)))
     const announce = (removed: NodeId): Effect.Effect<void> =>
       removed === node ? Effect.flatMap(replica.status, learn) : Effect.sync(() => {
         if (endpoint.peer?.(removed)?.declaration !== undefined) endpoint.send(removed, "removed")

@@ -27,6 +27,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import { noChoices } from "../../../../../network/codec/conformance/keyReferee.js"
 import { acceptance, acceptedTokens } from "../../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
@@ -204,7 +205,7 @@ export class Outcomes {
     return () => void this.waiters.delete(done)
   }
 
-  readonly allRecorded: Effect.Effect<void> = Effect.async((resume) =>
+  readonly allRecorded: Effect.Effect<void> = Microtask.callback((resume) =>
     Effect.sync(this.onceRecorded(() => resume(Effect.void)))
   )
 

@@ -4,8 +4,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
-import * as Sides from "../../../../../edition/Sides.js"
+import * as Result from "effect/Result"
 import type { KeyChange } from "../../../../../network/codec/conformance/conformance.js"
 import { type Referee, withReferee } from "../../../../../network/codec/conformance/keyReferee.js"
 
@@ -124,7 +123,7 @@ export class Verdicts {
     if (!isClean(second)) {
       for (const id of refused) if (this.listed.size <= maxRefused) this.listed.add(mixed(id, this.checks))
       // if two filters of one name disagree, a list cannot say which record loses the key. A command fails in any case
-      this.isAmbiguous ||= Either.isRight(second) && [...refused].some((id) => accepted.has(id))
+      this.isAmbiguous ||= Result.isSuccess(second) && [...refused].some((id) => accepted.has(id))
     }
     return stored.size === 0 ? filtered() : resultOf(second)
   }
@@ -135,16 +134,16 @@ const lostStoredKey =
   "constructors of Schemas drop such keys silently, so this may be a loss. Go back to the earlier filter, or give the " +
   "new one another `identifier` and remove the keys in a `migration`"
 
-type Attempt<A> = Either.Either<Conformed<A>, unknown>
+type Attempt<A> = Result.Result<Conformed<A>, unknown>
 
-const attempt = <A>(run: () => Conformed<A>): Attempt<A> => Either.try({ try: run, catch: (error) => error })
+const attempt = <A>(run: () => Conformed<A>): Attempt<A> => Result.try({ try: run, catch: (error) => error })
 
 const isClean = <A>(one: Attempt<A>): boolean =>
-  Either.isRight(one) && Sides.right(one).lost === 0 && Sides.right(one).isLenient !== true
+  Result.isSuccess(one) && one.success.lost === 0 && one.success.isLenient !== true
 
 const resultOf = <A>(one: Attempt<A>): Conformed<A> => {
-  if (Either.isLeft(one)) throw Sides.left(one)
-  return Sides.right(one)
+  if (Result.isFailure(one)) throw one.failure
+  return one.success
 }
 
 const within = <A>(verdicts: Verdicts, run: () => A): A => {

@@ -3,7 +3,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { hasDescribedKeyFilter } from "../../../../../network/codec/description/ownFilters.js"
 import type { Batch } from "../batch.js"
 import { controlOf } from "../controlEntries.js"
@@ -40,5 +40,5 @@ export const needsVoteWith = (own: string): (declaration: string) => boolean => 
     statesIn(declaration).some((state) => isOther(state) && hasDescribedKeyFilter(nodeOf(state)))
   // commands are refused while a member has a declaration that cannot be read
   return (declaration) =>
-    cached(known, declaration, () => Either.getOrElse(Either.try(() => needsVote(declaration)), () => false))
+    cached(known, declaration, () => Result.getOrElse(Result.try(() => needsVote(declaration)), () => false))
 }

@@ -5,7 +5,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type { PageLost } from "../../../../../core/Pages.js"
 import type { Protocol, Vocabulary } from "../../../../../core/Protocol.js"
 import * as Sessions from "../../../../../protocols/replication/Sessions.js"
@@ -90,7 +90,7 @@ export class Guard<S> {
   private image<R>(initial: Versioned<S>, read: () => Image<Versioned<S>, R>): Image<Versioned<S>, R> {
     if (this.stage === "again") {
       // it names the same state on disk, so that no copy takes that folder
-      this.placeholder = { ...Either.getOrElse(Either.try(() => read().state), () => initial) }
+      this.placeholder = { ...Result.getOrElse(Result.try(() => read().state), () => initial) }
       return { state: this.placeholder, sessions: Sessions.empty }
     }
     const image = read()

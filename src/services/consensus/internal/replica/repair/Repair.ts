@@ -14,12 +14,12 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import { PageLost } from "../../../../../core/Pages.js"
 import type { Vocabulary } from "../../../../../core/Protocol.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import type { Codec } from "../../../../../network/Codec.js"
 import { CurrentProblems, type Problems } from "../../../../../node/internal/Problems.js"
 import { NodeHalted, RecoveryFailed } from "../../../../../node/NodeError.js"
@@ -92,7 +92,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   private attempts = 0
   private times: ReadonlyArray<number> = []
   private warned: string | undefined
-  private readonly work = Effect.unsafeMakeLatch()
+  private readonly work = new Microtask.Latch()
   private readonly offers: Offers | undefined
 
   constructor(
@@ -142,7 +142,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
 
   /** Called when the pages and the states on disk of a lifetime were opened. */
   readonly opened = (): Effect.Effect<void, OpenError> =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const { found, port: { disk, statusLog } } = this
       const salvage = this.algorithm.images?.pages?.salvage
       this.ending = this.lost = undefined
@@ -182,12 +182,12 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   starting<A, E, Needs>(
     start: Effect.Effect<A, E, Needs | Scope.Scope>
   ): Effect.Effect<A, E | StorageCorrupt, Needs | Scope.Scope> {
-    return Effect.gen(this, function*() {
-      const first = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+    return Effect.gen({ self: this }, function*() {
+      const first = yield* Scope.fork(yield* Effect.scope, "sequential")
       return yield* Effect.catchIf(
-        Scope.extend(start, first),
+        Scope.provide(start, first),
         () => this.guard.knownDamage !== undefined,
-        () => Effect.zipRight(Scope.close(first, Exit.void), start)
+        () => Effect.andThen(Scope.close(first, Exit.void), start)
       )
     }).pipe(Effect.mapError((error) => error instanceof StorageCorrupt ? refusingJournal(error) : error))
   }
@@ -221,7 +221,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
     if (this.lost === undefined || !this.guard.isLost(state.machine)) return this.complete()
     if (!this.isSetAside) this.met(this.algorithm.images?.pages?.salvage?.unreadable() ?? this.lost)
     else if (this.hasWholeLog()) this.restart()
-    else this.work.unsafeOpen()
+    else this.work.openUnsafe()
   }
 
   private complete(): void {
@@ -340,12 +340,12 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   }
 
   /** Searches for a snapshot whenever the node has no state. */
-  readonly searching: Effect.Effect<never> = Effect.forever(Effect.gen(this, function*() {
+  readonly searching: Effect.Effect<never> = Microtask.forever(Effect.gen({ self: this }, function*() {
     yield* this.work.await
     const state = this.adopter()
-    if (this.offers === undefined || state === undefined || this.lost === undefined) return void this.work.unsafeClose()
+    if (this.offers === undefined || state === undefined || this.lost === undefined) return void this.work.closeUnsafe()
     if (this.ending === undefined) {
-      yield* Effect.catchAllDefect(
+      yield* Effect.catchDefect(
         this.search(this.offers, state),
         (defect) => Effect.sync(() => this.port.statusLog.warn(`could not ask for a snapshot: ${String(defect)}`))
       )
@@ -354,7 +354,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   }))
 
   private search(offers: Offers, before: Adopter<unknown>): Effect.Effect<void> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const own = before.durable.snapshot
       const [least, others] = [own?.index ?? this.outvotedAt, this.others()]
       if (
@@ -428,7 +428,7 @@ export const withScrubber = <P extends Vocabulary>(
     onOpen: (journal) =>
       Effect.tap(
         options.onOpen?.(journal) ?? Effect.void,
-        () => Effect.forkScoped(Effect.interruptible(repair.scrubbing(journal, scrubMillis)))
+        () => Microtask.forkScoped(Effect.interruptible(repair.scrubbing(journal, scrubMillis)))
       )
   }
 
@@ -446,6 +446,6 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
     const port = { ...given, problems: yield* CurrentProblems }
     const repair = new Repair<S, C, R, P>(algorithm, algorithm.guard as Guard<S>, host, port) // it guards this machine
     host.repair = repair
-    yield* Effect.forkScoped(repair.searching)
+    yield* Microtask.forkScoped(repair.searching)
     return repair
   })

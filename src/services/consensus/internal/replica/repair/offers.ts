@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../../core/NodeId.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import type { Codec } from "../../../../../network/Codec.js"
 import { decodeSync, encodeSync } from "../../../../../network/Codec.js"
 import type { Endpoint } from "../../../../../network/Network.js"
@@ -77,7 +78,7 @@ export class Offers {
 
   /** Gets the latest snapshot of a member, if it reaches the log index `least`. */
   snapshotOf(from: NodeId, least: number): Effect.Effect<Arrived<Snapshot> | Refusal> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       const { limits, links, records } = this.port
       const layout = links()?.peer?.(from)?.declaration
       if (links()?.reachable(from) !== true) return "not connected"
@@ -100,7 +101,7 @@ export class Offers {
 
   /** Returns the next answer of a member, or `undefined` if none arrives in time. */
   private ask(to: NodeId, request: SnapshotWanted): Effect.Effect<Answer | undefined> {
-    return Effect.async<Answer>((resume) => {
+    return Microtask.callback<Answer>((resume) => {
       this.answers.set(to, (answer) => resume(Effect.succeed(answer)))
       this.send(to, request)
     }).pipe(

@@ -6,11 +6,11 @@
  */
 import * as Effect from "effect/Effect"
 import { PageLost } from "../../../../../core/Pages.js"
-import * as Durations from "../../../../../edition/time/Durations.js"
 import { CurrentProblems } from "../../../../../node/internal/Problems.js"
 import type { Scrub } from "../../../../../storage/internal/Salvage.js"
 import { sliceBytes } from "../../../../../storage/internal/Salvage.js"
 import { StorageCorrupt } from "../../../../../storage/StorageError.js"
+import * as Durations from "../../../../../time/Durations.js"
 
 /** 8 MiB a second. */
 const bytesInMilli = 8_389
@@ -45,7 +45,7 @@ export const scrubbing = (
       for (const { onDamage, scrub } of parts) {
         if (isUnderRepair()) isWhole = false
         else if (scrub !== undefined) {
-          yield* Effect.catchAllDefect(slowly(scrub), (error) =>
+          yield* Effect.catchDefect(slowly(scrub), (error) =>
             Effect.sync(() => {
               isWhole = false
               if (error instanceof StorageCorrupt) {

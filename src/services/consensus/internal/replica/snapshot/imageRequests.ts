@@ -6,9 +6,8 @@
 import * as Effect from "effect/Effect"
 import * as FiberHandle from "effect/FiberHandle"
 import * as Metric from "effect/Metric"
-import * as MetricBoundaries from "effect/MetricBoundaries"
 import type * as Scope from "effect/Scope"
-import * as Metrics from "../../../../../edition/Metrics.js"
+import * as Metrics from "../../../../../fibers/Metrics.js"
 import { CodecError } from "../../../../../network/Codec.js"
 import { assertUnchecked, misfitIn } from "../../../../../network/codec/conformance/conformance.js"
 import { nothing } from "../../../../../network/codec/conformance/Walk.js"
@@ -25,11 +24,12 @@ import type { Made, PagedImages } from "./pagedImages.js"
 import type { StateSize } from "./StateSize.js"
 import * as ImageWriter from "./writer.js"
 
-const times = Metrics.register(Metric.histogram(
-  "synod_snapshot_seconds",
-  MetricBoundaries.exponential({ start: 0.001, factor: 4, count: 12 }),
-  "From the request for a snapshot until it is durable."
-))
+const times = Metrics.register(
+  Metric.histogram("synod_snapshot_seconds", {
+    boundaries: Metric.exponentialBoundaries({ start: 0.001, factor: 4, count: 12 }),
+    description: "From the request for a snapshot until it is durable."
+  })
+)
 
 /** An image is late if this part of the state was applied since it was requested. A restart applies it again. */
 const latePart = 0.25
@@ -152,8 +152,8 @@ export const make = <S, C, R>(
           if (reply?._tag !== "SnapshotKept") return made.release()
           metrics.update(times, (now() - dueAt) / 1_000)
           fork(
-            Effect.catchAll(
-              Effect.zipRight(images.kept(made), disk?.kept(index) ?? Effect.void),
+            Effect.catch(
+              Effect.andThen(images.kept(made), disk?.kept(index) ?? Effect.void),
               (error) =>
                 Effect.sync(() => {
                   if (error._tag !== "StorageClosed") {

@@ -24,7 +24,8 @@ import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import { type Page, PageLost, type PageName, type PageReader } from "../../../../../core/Pages.js"
-import * as Fibers from "../../../../../edition/Fibers.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
+import * as OldEffect from "../../../../../old/Effect.js"
 import { contentOf, nameBytes, pageOf, sizeOf } from "../../../../../storage/internal/PageFormat.js"
 import type { Pages, PagesError } from "../../../../../storage/Pages.js"
 import type { CatchUp } from "../../../ReplicaStatus.js"
@@ -173,7 +174,7 @@ export class PageExchange {
   /** Handles a message of another member. Returns false if it is not about pages. */
   received(from: NodeId, message: unknown): boolean {
     if (message instanceof PagesWanted || message instanceof PartWanted) {
-      Queue.unsafeOffer(this.waiting, [from, message])
+      Queue.offerUnsafe(this.waiting, [from, message])
     } else if (message instanceof PagesSent || message instanceof PartSent) {
       this.patience.noteAnswer(message.id, from, !this.answers.has(message.id))
       this.answers.get(message.id)?.(message)
@@ -185,21 +186,21 @@ export class PageExchange {
    * Answers one request at a time, with a pause after each, in which the node does its other work. The disk loads the
    * pages of the next request during that pause, so the event loop does not wait for it.
    */
-  readonly serving: Effect.Effect<never> = Effect.gen(this, function*() {
-    const loaded = yield* Queue.bounded<Wanted>(1)
+  readonly serving: Effect.Effect<never> = Effect.gen({ self: this }, function*() {
+    const loaded = yield* Microtask.queue<Wanted>({ capacity: 1 })
     yield* Queue.take(this.waiting).pipe(
       Effect.tap(([, wanted]) =>
         ("names" in wanted ? this.port.pages()?.preload(wanted.names, answerBytes) : undefined) ?? Effect.void
       ),
       Effect.flatMap((request) => Queue.offer(loaded, request)),
-      Effect.forever,
-      Effect.fork
+      Microtask.forever,
+      Microtask.forkChild
     )
     return yield* Queue.take(loaded).pipe(
       Effect.flatMap(([from, wanted]) => Effect.sync(() => this.port.send(from, this.answerTo(wanted)))),
-      Effect.zipRight(Effect.sleep(1)),
-      Effect.timeoutTo({ duration: leaseMillis, onSuccess: () => {}, onTimeout: () => this.expire() }),
-      Effect.forever
+      Effect.andThen(Effect.sleep(1)),
+      OldEffect.timeoutTo({ duration: leaseMillis, onSuccess: () => {}, onTimeout: () => this.expire() }),
+      Microtask.forever
     )
   })
 
@@ -259,10 +260,10 @@ export class PageExchange {
    * disk all work at the same time.
    */
   readonly fetch = (pages: Pages, wish: Wish): Effect.Effect<void, PageLost | PagesError> =>
-    Effect.gen(this, function*() {
+    Effect.gen({ self: this }, function*() {
       const fetch = new PageFetch(wish.root, pages)
       const requests = new PageRequests(fetch, wish.from)
-      const answers = yield* Queue.unbounded<readonly [PageRequest, Exit.Exit<PagesSent | undefined>]>()
+      const answers = yield* Microtask.queue<readonly [PageRequest, Exit.Exit<PagesSent | undefined>]>()
       const flushBytes = Math.min(Math.max(leastFlushBytes, wish.size / packs), mostFlushBytes)
       let flushing: Effect.Effect<void, PagesError> = Effect.void
       let news = this.port.now()
@@ -280,7 +281,7 @@ export class PageExchange {
         }
         for (const request of requests.next(members)) {
           const answer = Effect.exit(this.pagesOf(wish, request))
-          yield* Effect.fork(Effect.map(answer, (exit) => Queue.unsafeOffer(answers, [request, exit])))
+          yield* Microtask.forkChild(Effect.map(answer, (exit) => Queue.offerUnsafe(answers, [request, exit])))
         }
         if (requests.open > 0) {
           const [request, exit] = yield* Queue.take(answers)
@@ -290,7 +291,7 @@ export class PageExchange {
         yield* pages.room
         if (fetch.bytes - durable >= flushBytes) {
           yield* flushing
-          flushing = Effect.flatten(Fibers.exitOf(yield* Effect.fork(pages.flush)))
+          flushing = Effect.flatten(Microtask.awaitFiber(yield* Microtask.forkChild(pages.flush)))
           durable = fetch.bytes
         }
         if (fetch.bytes > (wish.most ?? Infinity)) {
@@ -313,7 +314,7 @@ export class PageExchange {
 
   /** Returns the answer, or `undefined` if it does not arrive in time. Joins the parts of a long page. */
   private pagesOf({ most = Infinity, root }: Wish, { names, to }: PageRequest): Effect.Effect<PagesSent | undefined> {
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       let sent = yield* this.ask(to, (id) => new PagesWanted(id, root, names))
       if (!(sent instanceof PartSent)) return sent
       const { id, length, name } = sent
@@ -335,12 +336,12 @@ export class PageExchange {
 
   private ask(to: NodeId, request: (id: number) => PageMessage): Effect.Effect<PagesSent | PartSent | undefined> {
     const id = this.requests++
-    return Effect.async<PagesSent | PartSent>((resume) => {
+    return Microtask.callback<PagesSent | PartSent>((resume) => {
       this.answers.set(id, (sent) => resume(Effect.succeed(sent)))
       this.patience.noteRequest(id, to)
       this.port.send(to, request(id))
     }).pipe(
-      Effect.timeoutTo({
+      OldEffect.timeoutTo({
         duration: this.patience.of(to),
         onSuccess: (sent): PagesSent | PartSent | undefined => sent,
         onTimeout: () => undefined
@@ -374,7 +375,10 @@ const readable = (pages: Pages | undefined, name: PageName, isChecked = false): 
 /** Exchanges pages while the Scope is open. */
 export const make = (port: Port): Effect.Effect<PageExchange, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const exchange = new PageExchange(port, yield* Queue.dropping<Wanted>(maxWaiting))
-    yield* Effect.forkScoped(exchange.serving)
+    const exchange = new PageExchange(
+      port,
+      yield* Microtask.queue<Wanted>({ capacity: maxWaiting, strategy: "dropping" })
+    )
+    yield* Microtask.forkScoped(exchange.serving)
     return exchange
   })

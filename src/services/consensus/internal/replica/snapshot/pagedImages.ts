@@ -182,7 +182,7 @@ export class PagedImages {
       const roots = this.current === undefined ? [] : [this.current.root]
       return pages === undefined || (roots.length === 0 && pages.stats().pages === 0)
         ? Effect.void
-        : Effect.zipRight(
+        : Effect.andThen(
           unload === undefined ? Effect.void : inSlices(unload(this.loadedBytes)[Symbol.iterator]()),
           pages.retain(roots)
         )

@@ -5,8 +5,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import { PageLost } from "../../../../../core/Pages.js"
@@ -155,7 +155,7 @@ export const make = <S, C, R>(
         failure.end()
         unreadable.clear()
         const cleaned = disk?.installed(restored.image.state.state) ?? Effect.void
-        fork(Effect.catchAll(Effect.zipRight(images.kept(restored), cleaned), (error) =>
+        fork(Effect.catch(Effect.andThen(images.kept(restored), cleaned), (error) =>
           Effect.sync(() => {
             if (error._tag !== "StorageClosed") crash(error)
           })))
@@ -269,6 +269,6 @@ const isChunk = (message: unknown): message is { readonly size: number } =>
   Predicate.isTagged(message, "SnapshotChunk") || Predicate.isTagged(message, "Image")
 
 /** A faulty member may send a reference that cannot be read. */
-const sizeOrLength = (data: Uint8Array): number => Either.getOrElse(Either.try(() => sizeOf(data)), () => data.length)
+const sizeOrLength = (data: Uint8Array): number => Result.getOrElse(Result.try(() => sizeOf(data)), () => data.length)
 
 const isOfStorage = (error: unknown): boolean => error instanceof StorageClosed || error instanceof StorageFailed

@@ -148,7 +148,7 @@ export class Restorer<S, R> {
   }
 
   private finish(work: Work<S, R>, next: Effect.Effect<void, unknown>): Effect.Effect<void> {
-    return Effect.matchEffect(Effect.zipRight(next, Effect.sleep(pauseMillis)), {
+    return Effect.matchEffect(Effect.andThen(next, Effect.sleep(pauseMillis)), {
       onFailure: (error) => this.failed(work, error) ?? Effect.void,
       onSuccess: () => {
         const further = this.slice(work)

@@ -80,7 +80,7 @@ const makeTidy = <S, C, R, P extends Replicating<S, C, R>>(
   disk === undefined ? Effect.succeed(() => {}) : Effect.map(makeFork, (fork) => () => {
     const state = host.state()?.machine.state
     if (state === undefined || !disk.hasRemains(state) || status().leader === undefined) return
-    fork(Effect.catchAll(disk.deleteRemains(state), (error) => Effect.sync(() => host.crash(error))))
+    fork(Effect.catch(disk.deleteRemains(state), (error) => Effect.sync(() => host.crash(error))))
   })
 
 /** The functions of its replica that it uses, apart from the node. */

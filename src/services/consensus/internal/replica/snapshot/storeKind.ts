@@ -4,7 +4,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { Reader } from "../../../../../network/Codec.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
 import { headCodec, imageCodec } from "../batchMachine.js"
@@ -36,13 +36,13 @@ export const assertSameStore = <S, C, R>(machine: Machine<S, C, R>, data: Uint8A
   const reader = new Reader(data)
   const isPaged = isReference(data)
   // the reading of the image reports a head that cannot be read
-  if (!isPaged && Either.isLeft(Either.try(() => headCodec(machine).decode(reader)))) return
+  if (!isPaged && Result.isFailure(Result.try(() => headCodec(machine).decode(reader)))) return
   const isOnDisk = !isPaged && isHeldNext(reader)
   if (machine.disk !== undefined && !isOnDisk) throw new OtherStore({ detail: advice.needsMemory })
   // a codec that was written by hand may begin with any bytes
   if (
     machine.disk === undefined && isOnDisk &&
-    Either.isLeft(Either.try(() => imageCodec(machine).decode(new Reader(data))))
+    Result.isFailure(Result.try(() => imageCodec(machine).decode(new Reader(data))))
   ) {
     throw new OtherStore({ detail: advice.needsDisk })
   }

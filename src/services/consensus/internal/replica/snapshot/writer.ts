@@ -10,9 +10,9 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import { turn } from "../../../../../edition/time/EventLoop.js"
 import { Writer } from "../../../../../network/Codec.js"
 import type { SnapshotDue } from "../../../../../protocols/replication/Types.js"
+import { turn } from "../../../../../time/EventLoop.js"
 import { type Fork, makeFork } from "../background.js"
 
 /** An image uses a third of the time, and a ninth while the node applies commands. */

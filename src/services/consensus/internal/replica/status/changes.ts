@@ -5,7 +5,7 @@
  */
 import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../../../../core/NodeId.js"
-import * as Streams from "../../../../../edition/Streams.js"
+import * as Streams from "../../../../../fibers/Streams.js"
 import type { Status } from "../../../ReplicaStatus.js"
 
 /**

@@ -3,9 +3,10 @@
  *
  * @internal
  */
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Runtime from "effect/Runtime"
 import type { NodeId } from "../../../../../core/NodeId.js"
+import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
 import type { Status } from "../../../ReplicatedStateMachine.js"
 
 /** For this long after its start, a member may wait for its disk and its connections without a warning. */
@@ -24,7 +25,7 @@ export class StatusLog {
 
   /** A problem that lasts less than `patienceMillis` is not logged. An election is shorter. */
   constructor(
-    private readonly runtime: Runtime.Runtime<never>,
+    private readonly runtime: Context.Context<never>,
     private readonly of: { readonly node: NodeId; readonly machine: string },
     private readonly status: () => Status,
     private readonly now: () => number,
@@ -59,12 +60,12 @@ export class StatusLog {
     if (status.problem === this.logged && (this.hasWarned || isExpected)) return
     this.logged = status.problem
     this.hasWarned = !isExpected
-    this.write(isExpected ? Effect.logInfo : Effect.logWarning, `cannot serve: ${status.problem}`)
+    this.write(isExpected ? Effect.logInfo : ObservedLog.warning, `cannot serve: ${status.problem}`)
   }
 
   /** A message that the operator must read immediately. */
   alarm(text: string): void {
-    this.write(Effect.logError, text)
+    this.write(ObservedLog.error, text)
   }
 
   /** A message that informs the operator. */
@@ -74,7 +75,7 @@ export class StatusLog {
 
   /** A warning for the operator. */
   warn(text: string): void {
-    this.write(Effect.logWarning, text)
+    this.write(ObservedLog.warning, text)
   }
 
   /** A node that joins learns of all members at once. Only the node itself is new among them. */
@@ -94,6 +95,6 @@ export class StatusLog {
 
   private write(log: typeof Effect.logInfo, text: string): void {
     const line = log(`${this.of.node}: ${text}`).pipe(Effect.annotateLogs("machine", this.of.machine))
-    Runtime.runFork(this.runtime)(line)
+    Effect.runForkWith(this.runtime)(line)
   }
 }

@@ -7,6 +7,7 @@ import * as Cause from "effect/Cause"
 import type { Reason } from "../../../../../actor/DeathWatch.js"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import * as Quorum from "../../../../../core/Quorum.js"
+import { defectsOf, errorsOf } from "../../../../../fibers/Causes.js"
 import type { Endpoint } from "../../../../../network/Network.js"
 import { DiskRefused, joinSetting } from "../../../../../node/internal/identity/policy.js"
 import { NodeHalted, RecoveryFailed } from "../../../../../node/NodeError.js"
@@ -106,7 +107,7 @@ const compare = "if this lasts, look for overloaded members, and compare the lis
 export const haltOf = (reason: Reason): string | undefined => {
   if (reason._tag !== "Failed") return undefined
   // a restart that cannot open the data ends with a failure
-  const errors = [...Cause.defects(reason.cause), ...Cause.failures(reason.cause)]
+  const errors = [...defectsOf(reason.cause), ...errorsOf(reason.cause)]
   const halted = errors.find((error) => error instanceof NodeHalted)
   if (halted !== undefined) return halted.message
   const error = errors.find((error) => error instanceof Error)
@@ -125,7 +126,7 @@ const blameOf = (error: unknown): Status["haltedBy"] => {
 /** Returns what the status says of such a stop. */
 export const haltStatusOf = (reason: Reason): Halt | undefined => {
   if (reason._tag !== "Failed") return undefined
-  const errors = [...Cause.defects(reason.cause), ...Cause.failures(reason.cause)]
+  const errors = [...defectsOf(reason.cause), ...errorsOf(reason.cause)]
   const [haltedBy] = errors.flatMap((error) => blameOf(error) ?? [])
   return { problem: haltOf(reason), ...haltedBy && { haltedBy }, ...errors.some(isDiskFull) && { isDiskFull: true } }
 }

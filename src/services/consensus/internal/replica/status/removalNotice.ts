@@ -6,6 +6,6 @@
 import * as Context from "effect/Context"
 
 /** Returns a sentence for the operator while the node is known to be removed. */
-export class RemovalNotice extends Context.Reference<RemovalNotice>()("synod/internal/RemovalNotice", {
+export const RemovalNotice = Context.Reference("synod/internal/RemovalNotice", {
   defaultValue: (): () => string | undefined => () => undefined
-}) {}
+})

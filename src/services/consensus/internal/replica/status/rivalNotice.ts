@@ -14,9 +14,9 @@ export interface Rivalry {
   readonly problem: () => string | undefined
 }
 
-export class RivalNotice extends Context.Reference<RivalNotice>()("synod/internal/RivalNotice", {
+export const RivalNotice = Context.Reference("synod/internal/RivalNotice", {
   defaultValue: (): Rivalry | undefined => undefined
-}) {}
+})
 
 export const withRivalry = (status: Status, rivalry: Rivalry | undefined): Status => {
   const problem = status.role === "stopped" ? undefined : rivalry?.problem()

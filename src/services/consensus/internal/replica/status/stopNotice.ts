@@ -8,15 +8,15 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 
-export class StopNotice extends Context.Reference<StopNotice>()("synod/internal/StopNotice", {
+export const StopNotice = Context.Reference("synod/internal/StopNotice", {
   defaultValue: (): () => boolean => () => false
-}) {}
+})
 
 /** The replicas of a service learn that its Scope closes before any finalizer of that service runs. */
 export const announcingStop = <A, E, R>(start: Effect.Effect<A, E, R>): Effect.Effect<A, E, R | Scope.Scope> =>
   Effect.suspend(() => {
     let isStopping = false
-    return Effect.zipLeft(
+    return Effect.tap(
       Effect.provideService(start, StopNotice, () => isStopping),
       Effect.addFinalizer(() => Effect.sync(() => isStopping = true))
     )

@@ -6,7 +6,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { type Codec, Reader } from "../../../../../network/Codec.js"
 import { hasClassFilter } from "../../../../../network/codec/conformance/classKeys.js"
 import type { ClassEdit } from "../../../../../network/codec/translation/classChecks.js"
@@ -137,7 +137,7 @@ export class BatchReader<S, C, R> {
   private statesUnder(text: string): StateTypes | undefined {
     return cached(this.states, text, () => {
       // a declaration may have been too long to be sent; `lossAt` then refuses the commands
-      const theirs = Either.getOrUndefined(Either.try(() => parse(text)))
+      const theirs = Result.getOrUndefined(Result.try(() => parse(text)))
       if (theirs === undefined) return undefined
       const versions = [1, ...[...theirs.migrations, ...this.known.own.migrations].map(([version]) => version)]
       const isInMemory = this.machine.isInitialFixed !== true

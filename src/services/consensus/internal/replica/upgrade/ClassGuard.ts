@@ -18,10 +18,10 @@
  *
  * @internal
  */
-import { edition } from "../../../../../edition/Schemas.js"
 import { CodecError } from "../../../../../network/Codec.js"
 import { weightOf } from "../../../../../network/codec/conformance/keyLosses.js"
 import type { ClassEdit } from "../../../../../network/codec/translation/classChecks.js"
+import { edition } from "../../../../../network/codec/tree/Schemas.js"
 import { acceptance, acceptedTokens } from "../../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
 import type { OtherConstructors } from "../batch.js"

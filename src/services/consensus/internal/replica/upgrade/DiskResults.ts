@@ -8,7 +8,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { CodecError, Reader } from "../../../../../network/Codec.js"
 import { weightOf } from "../../../../../network/codec/conformance/keyLosses.js"
 import { acceptance, acceptedTokens } from "../../../../../node/internal/identity/policy.js"
@@ -60,7 +60,7 @@ export class DiskResults<S, C, R> {
   /** `version` is the one in which both releases would execute commands. `mayBeEarlier` says that this may be the earlier of the two. */
   private refusalOf(text: string, release: string, version: number, mayBeEarlier: boolean): string | undefined {
     const { name, version: highest = 1 } = this.machine
-    const theirs = Either.getOrNull(Either.try(() => parse(text))) // a long declaration is sent as its hash
+    const theirs = Result.getOrNull(Result.try(() => parse(text))) // a long declaration is sent as its hash
     // a text has the result of its last stage only
     const own = describe(machineAt(this.machine, Math.max(version, theirs?.migrations.at(-1)?.[0] ?? 1)).result)
     if (theirs === null || theirs.result === null || own === null) return undefined

@@ -6,8 +6,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
-import * as Sides from "../../../../../edition/Sides.js"
+import * as Result from "effect/Result"
 import { type Codec, CodecError } from "../../../../../network/Codec.js"
 import type { Difference } from "../../../../../network/codec/translation/differences.js"
 import { isDescribed } from "../../../../../network/SchemaChange.js"
@@ -91,7 +90,7 @@ export class ImageReader<S, C, R> {
     isInitial: boolean
   ): ImageOf<S, R> {
     const { state } = machineAt(this.machine, version)
-    const found = Either.try(() => read(whole))
+    const found = Result.try(() => read(whole))
     const findings = isDescribed(state) ? findingsBetween(written, state) : []
     const [refusals, lost] = [refusalsIn(findings), undeclaredIn(findings)]
     const merge = this.known.isLater(version, written) ? mergeRefusal(findings) : undefined
@@ -99,23 +98,23 @@ export class ImageReader<S, C, R> {
     const unsafe = refusals.length === 0 ? undefined : refusals.map(({ message }) => message).join("\n")
     // a node that goes back reads every state that its earlier Schema accepts
     // if a field has vanished, the refusal of a single value would advise a default where a new name is meant
-    if (unsafe !== undefined && (Either.isRight(found) ? this.known.isOlder(version, written) : lost.length > 0)) {
+    if (unsafe !== undefined && (Result.isSuccess(found) ? this.known.isOlder(version, written) : lost.length > 0)) {
       throw new CodecError({ reason: `state: ${unsafe.replace(/\.$/, "")}`, offset: -1 })
     }
     const isDropping = lost.length > 0 && this.known.isOlder(version, written)
     // also without values, because a member that has the field may still store some. No command has stored the initial values
     if (isDropping && !isInitial) throw undeclared(lost)
-    if (Either.isRight(found)) {
+    if (Result.isSuccess(found)) {
       const removed = this.known.isLater(version, written) ? lacking(written, state) : undefined
-      if (removed === undefined) return Sides.right(found)
+      if (removed === undefined) return found.success
       throw new CodecError({ reason: `state: ${removed}`, offset: -1 })
     }
-    if (unsafe !== undefined) throw Sides.left(found)
-    const rest = Either.try(() => read(readerOf("state", written, state, true)))
-    const error = Sides.left(found)
-    if (Either.isLeft(rest) || !(error instanceof CodecError)) throw error
+    if (unsafe !== undefined) throw found.failure
+    const rest = Result.try(() => read(readerOf("state", written, state, true)))
+    const error = found.failure
+    if (Result.isFailure(rest) || !(error instanceof CodecError)) throw error
     if (!isDropping) throw new Advised(error, adviceOn(lost))
-    return Sides.right(rest)
+    return rest.success
   }
 
   /** A field may return after its removal, and the earlier declaration does not name its new values. */
@@ -124,7 +123,7 @@ export class ImageReader<S, C, R> {
     const spent = this.port.spent(text, version)
     const lost = spent === undefined ? [] : returnedIn(written, state, spent)
     if (spent === undefined || lost.length === 0) return
-    if (Either.isRight(Either.try(() => read(readerOf("state", written, spent, false))))) return // it has no values
+    if (Result.isSuccess(Result.try(() => read(readerOf("state", written, spent, false))))) return // it has no values
     throw undeclared(lost)
   }
 }

@@ -7,6 +7,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import { Buffer } from "node:buffer"
 import { Reader } from "../../../../../network/Codec.js"
 import type { OpenOptions, StorageService } from "../../../../../storage/Storage.js"
@@ -56,7 +57,7 @@ export const keptInJournal = (storage: StorageService, own: OpenOptions & { jour
   storage.open({ ...own, journal: keptJournalOf(own.journal) }).pipe(
     Effect.map(({ recovered }) => statesIn(recovered.frames.flat())),
     Effect.scoped,
-    Effect.unsafeMakeSemaphore(1).withPermits(1)
+    Semaphore.makeUnsafe(1).withPermits(1)
   )
 
 /** The kept states of each replica, by its `status`, which copies of the replica share. */

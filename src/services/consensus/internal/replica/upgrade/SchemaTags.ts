@@ -12,7 +12,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { CodecError } from "../../../../../network/Codec.js"
 import { weightOf } from "../../../../../network/codec/conformance/keyLosses.js"
 import { acceptance, acceptedTokens } from "../../../../../node/internal/identity/policy.js"
@@ -164,7 +164,7 @@ export class SchemaTags<S, C, R> implements Tagging {
   /** A declaration that was too long to be sent has no tag. */
   private tagOf(text: string): number {
     const hashed = () => weightOf(typesIn(text)) % maxSchemaTag + 1
-    return cached(this.tags, text, () => Either.getOrElse(Either.try(hashed), () => 0))
+    return cached(this.tags, text, () => Result.getOrElse(Result.try(hashed), () => 0))
   }
 }
 

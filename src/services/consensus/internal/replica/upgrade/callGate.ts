@@ -5,15 +5,15 @@
  *
  * @internal
  */
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import { PageLost } from "../../../../../core/Pages.js"
-import * as Callers from "../../../../../edition/Callers.js"
-import * as Sides from "../../../../../edition/Sides.js"
+import { clampedMillis } from "../../../../../fibers/clamping.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import { encodeSync, Reader } from "../../../../../network/Codec.js"
+import * as OldExit from "../../../../../old/Exit.js"
 import {
   type ProposeOptions,
   type ReadLevel,
@@ -187,7 +187,7 @@ const converting = <S, C, R>(
     ...replica,
     read: (f, options) => Effect.flatten(replica.read(reading(f), options)),
     unsafeRead: (f, onDone, level, timeoutMillis) =>
-      replica.unsafeRead(reading(f), (outcome) => onDone(Exit.flatten(outcome)), level, timeoutMillis)
+      replica.unsafeRead(reading(f), (outcome) => onDone(OldExit.flatten(outcome)), level, timeoutMillis)
   }
 }
 
@@ -229,9 +229,9 @@ const obstaclesOfMigration = <S, C, R>(
     return new Unavailable({ reason: "Unsupported", nodes, detail })
   }
   const commandNeeds = (command: C) => (version: number) => {
-    const bytes = Either.try(() => encodeSync(machine.command, command))
-    if (Either.isLeft(bytes)) return undefined // the replica reports it
-    return losses.map((one) => version < one.until ? one.lossOf?.(new Reader(Sides.right(bytes))) : undefined).find(
+    const bytes = Result.try(() => encodeSync(machine.command, command))
+    if (Result.isFailure(bytes)) return undefined // the replica reports it
+    return losses.map((one) => version < one.until ? one.lossOf?.(new Reader(bytes.success)) : undefined).find(
       Boolean
     )
   }
@@ -254,10 +254,10 @@ const holding = <S, C, R>(
 ): Replica<S, C, R> => {
   /** Succeeds with the time that is left when the obstacle is gone. */
   const passed = (obstacle: () => Unavailable | undefined, { timeout = defaultMillis }: ProposeOptions = {}) =>
-    Callers.callback<number, Unavailable>((resume) =>
+    Microtask.callback<number, Unavailable>((resume) =>
       held.submit(
         { obstacle, run: (left) => resume(Effect.succeed(left)), fail: (error) => resume(Effect.fail(error)) },
-        Duration.toMillis(timeout)
+        clampedMillis(timeout)
       )
     )
   return {

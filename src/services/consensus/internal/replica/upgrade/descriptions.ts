@@ -1,5 +1,5 @@
 /** The descriptions of a machine's Schemas, and the text in which journals and nodes declare them. */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { CodecError } from "../../../../../network/Codec.js"
 import { isSameDescription } from "./otherSchema.js"
 
@@ -31,15 +31,15 @@ export const partOf = ({ command, migrations, state }: Descriptions, part: Part)
 export const versionsIn = (
   text: string
 ): { readonly migrations: ReadonlyArray<number>; readonly minVersion: number } | undefined =>
-  Either.getOrUndefined(Either.try(() => {
+  Result.getOrUndefined(Result.try(() => {
     const { migrations, minVersion } = parse(text)
     return { migrations: migrations.map(([version]) => version), minVersion }
   }))
 
 /** Whether two texts describe the same Schemas. One may say more about them than the other. */
 export const isSameSchemas = (a: string, b: string): boolean =>
-  a === b || Either.getOrElse(
-    Either.try(() => {
+  a === b || Result.getOrElse(
+    Result.try(() => {
       const [one, other] = [parse(a), parse(b)]
       return (["command", "result", "state"] as const).every((part) => isSameDescription(one[part], other[part])) &&
         [...one.migrations, ...other.migrations].every(([at]) => isSameDescription(partOf(one, at), partOf(other, at)))

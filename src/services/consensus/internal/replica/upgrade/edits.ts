@@ -3,7 +3,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import type { Codec } from "../../../../../network/Codec.js"
 import type { Description } from "../../../../../network/codec/description/description.js"
@@ -74,7 +74,7 @@ export type Stored = Description | string
 const sideOf = <A>(side: Codec<A> | Stored): EditedSide =>
   typeof side !== "string" && "encode" in side
     ? editedSideOf(side)
-    : Either.getOrThrowWith(readEdited(side), (reason) => new InvalidDescription({ reason }))
+    : Result.getOrThrowWith(readEdited(side), (reason) => new InvalidDescription({ reason }))
 
 /** The shape that a description stands for. */
 export const nodeOf = (description: Stored): Described => sideOf(description).node

@@ -4,10 +4,9 @@
  * A map whose values need a translation or a check is read at once, into a new map. A refused value then stops the
  * start and not a later read, and the next image shares no page with the old layout.
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { Buffer } from "node:buffer"
 import { PersistentMap } from "../../../../../core/PersistentMap.js"
-import * as Sides from "../../../../../edition/Sides.js"
 import { CodecError, type Reader } from "../../../../../network/Bytes.js"
 import { type Codec, encodeSync, type Paged } from "../../../../../network/Codec.js"
 import { combinations, compositions, originalOf } from "../../../../../network/codec/derivations.js"
@@ -30,16 +29,16 @@ export const readerUnder = <A>(
 ): Codec<A> => {
   const at = (reason: string) => new CodecError({ reason: path === "" ? reason : `${path}: ${reason}`, offset: -1 })
   const decoder = SchemaChange.decoder(written, codec, options)
-  if (Either.isLeft(decoder)) {
+  if (Result.isFailure(decoder)) {
     const refuse = (): never => {
-      throw at(Sides.left(decoder).message)
+      throw at(decoder.failure.message)
     }
     return readOnly(codec, refuse, refuse)
   }
-  if (Sides.right(decoder) === codec.decode) return codec
+  if (decoder.success === codec.decode) return codec
   const decode = (reader: Reader): A => {
     try {
-      return Sides.right(decoder)(reader)
+      return decoder.success(reader)
     } catch (error) {
       throw error instanceof CodecError ? at(error.reason) : error // it concerns the Schemas, not a byte
     }
@@ -65,7 +64,7 @@ const partsUnder = <A>(
 ): ReadonlyArray<Part> | undefined => {
   const composition = compositions.get(originalOf(codec))
   if (composition === undefined || codec.paged === undefined) return undefined
-  const stored = Either.getOrThrow(readEdited(written)) // `decoder` has read it
+  const stored = Result.getOrThrow(readEdited(written)) // `decoder` has read it
   const { shape } = follow(stored.node)
   // under a format, only the details have the parts
   const inside = shape.kind === "codec" ? shape.of : undefined

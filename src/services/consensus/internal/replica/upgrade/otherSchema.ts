@@ -3,8 +3,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
-import * as Sides from "../../../../../edition/Sides.js"
+import * as Result from "effect/Result"
 import type { Codec } from "../../../../../network/Codec.js"
 import { CodecError, Reader } from "../../../../../network/Codec.js"
 import { bytesOf } from "../../../../../network/codec/bytes.js"
@@ -76,7 +75,7 @@ export const isConverted = <A>(written: string | null, codec: Codec<A>): boolean
 export const fillerOf = (written: string, later: string): ((value: Reader) => Uint8Array) | undefined => {
   const change = SchemaChange.check(written, later)
   if (change._tag !== "Safe" || change.filled.length === 0 || change.skipped.length > 0) return undefined
-  const [from, to] = [written, later].map((text) => Either.getOrThrow(description.read(text))) // `check` has read them
+  const [from, to] = [written, later].map((text) => Result.getOrThrow(description.read(text))) // `check` has read them
   const { run } = relate(from!, to!, { defaults: noDefaults })
   return (value) => bytesOf((writer) => run(value, writer))
 }
@@ -86,15 +85,15 @@ export const isForeign = <A>(written: string | null, codec: Codec<A>): boolean =
   const own = describe(codec)
   if (written === null || own === null) return false
   const [before, after] = [description.read(written), description.read(own)]
-  if (Either.isLeft(before) || Either.isLeft(after)) return false
-  return relate(Sides.right(before), Sides.right(after), { defaults: noDefaults }).isForeign
+  if (Result.isFailure(before) || Result.isFailure(after)) return false
+  return relate(before.success, after.success, { defaults: noDefaults }).isForeign
 }
 
 /** Whether the codec can read the bytes of the other Schema without a conversion, or the other way round. */
 export const isSameLayout = <A>(codec: Codec<A>, theirs: string | null): boolean => {
   if (theirs === null || !SchemaChange.isDescribed(codec)) return true
   const isDirect = (translator: ReturnType<typeof SchemaChange.translator>) =>
-    Either.isRight(translator) && Sides.right(translator) === undefined
+    Result.isSuccess(translator) && translator.success === undefined
   return isDirect(SchemaChange.translator(theirs, codec)) || isDirect(SchemaChange.translator(codec, theirs))
 }
 
@@ -137,7 +136,7 @@ export const resultReaderOf = <R>(written: string | null, codec: Codec<R>): Code
  * Returns a function that skips one value and returns its bytes. `undefined` if the codec of a part has no description.
  */
 const slicing = (written: string): ((input: Reader) => Uint8Array) | undefined => {
-  const of = Either.getOrThrow(description.read(written)) // `readerOf` read it
+  const of = Result.getOrThrow(description.read(written)) // `readerOf` read it
   const copy = relate(of, of, { defaults: noDefaults })
   return has(copy, ["refused"]) ? undefined : (input) => bytesOf((writer) => copy.run(input, writer))
 }

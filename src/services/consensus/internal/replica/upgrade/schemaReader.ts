@@ -7,7 +7,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import { type Codec, CodecError, Reader } from "../../../../../network/Codec.js"
 import { hasKeyFilter } from "../../../../../network/codec/conformance/keyLosses.js"
 import { choicesOf } from "../../../../../network/codec/conformance/keyReferee.js"
@@ -195,7 +195,7 @@ export class SchemaReader<S, C, R> implements Layout {
   /** The state under a text, if it can be compared with that of this release. */
   private stateIn(text: string): string | null {
     const { state, version = 1 } = this.machine
-    const theirs = Either.getOrUndefined(Either.try(() => parse(text))) // a long declaration is sent as its hash
+    const theirs = Result.getOrUndefined(Result.try(() => parse(text))) // a long declaration is sent as its hash
     if (theirs === undefined || !isDescribed(state)) return null
     // a migration converts the state of the machine that had these fields
     const isMigrated =

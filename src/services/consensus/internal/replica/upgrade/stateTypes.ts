@@ -12,7 +12,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type { Codec } from "../../../../../network/Codec.js"
 import { narrowing } from "../../../../../network/codec/conformance/narrowing.js"
 import type { ClassEdit } from "../../../../../network/codec/translation/classChecks.js"
@@ -40,7 +40,7 @@ type Side<A> = Codec<A> | string
 
 const nodeOf = <A>(side: Side<A>) => {
   // `SchemaChange.check` has read it
-  const { edits, node } = typeof side === "string" ? Either.getOrThrow(readEdited(side)) : editedSideOf(side)
+  const { edits, node } = typeof side === "string" ? Result.getOrThrow(readEdited(side)) : editedSideOf(side)
   return withEdits(node, edits)
 }
 

@@ -4,13 +4,13 @@
  * @internal
  */
 import { Buffer } from "node:buffer"
-import { edition } from "../../../../../edition/Schemas.js"
 import { type Codec, CodecError, Reader } from "../../../../../network/Codec.js"
 import { bytesOf } from "../../../../../network/codec/bytes.js"
 import { survey } from "../../../../../network/codec/conformance/conformance.js"
 import { hasRecordInClass } from "../../../../../network/codec/translation/classChecks.js"
 import { editedSideOf } from "../../../../../network/codec/translation/declared.js"
 import { isUnsafe } from "../../../../../network/codec/translation/differences.js"
+import { edition } from "../../../../../network/codec/tree/Schemas.js"
 import { isDescribed } from "../../../../../network/SchemaChange.js"
 import { gainsClass } from "./classEdits.js"
 import { findingsBetween } from "./edits.js"

@@ -7,7 +7,7 @@
  *
  * @internal
  */
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
 import type { Codec } from "../../../../../network/Codec.js"
 import { conform } from "../../../../../network/codec/conformance/conformance.js"
 import { type Referee, withReferee } from "../../../../../network/codec/conformance/keyReferee.js"
@@ -54,7 +54,7 @@ export class StoredKeys<S> {
     const refused = new Set<number>()
     const keeping: Referee = ({ id, isAccepted, isAlwaysStorable }) => {
       if (!isAlwaysStorable) return isAccepted()
-      if (!Either.getOrElse(Either.try(isAccepted), () => false)) refused.add(id)
+      if (!Result.getOrElse(Result.try(isAccepted), () => false)) refused.add(id)
       return true
     }
     withReferee(keeping, () => this.visit(value, other, new Walk("state")))

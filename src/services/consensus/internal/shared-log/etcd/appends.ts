@@ -182,7 +182,7 @@ const committing = (
         }
       )
       run(Effect.map(Effect.exit(Effect.flatMap(written, conclude)), (exit) => {
-        if (Exit.isFailure(exit) || exit.value === undefined) return onDone(Exit.as(exit, before))
+        if (Exit.isFailure(exit) || exit.value === undefined) return onDone(Exit.map(exit, () => before))
         head = exit.value.head
         commit(value, count, onDone, begun ?? sent, exit.value.isOwn)
       }))
@@ -301,7 +301,7 @@ const whenFull = (
   batch: string,
   write: Effect.Effect<TxnResponse, LogRefused | Unanswered>
 ): Effect.Effect<TxnResponse, LogRefused | Unanswered> =>
-  Effect.catchAll(write, (error) => {
+  Effect.catch(write, (error) => {
     if (error._tag === "LogRefused" || error.isFull !== true || error.isSent) return Effect.fail(error)
     return client.txn({ success: [exists(keys.batches + batch), get(keys.floor)] }).pipe(
       Effect.mapError((cause) => new Unanswered({ isSent: true, detail: error.detail, cause })),

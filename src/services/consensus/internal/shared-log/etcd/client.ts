@@ -9,11 +9,11 @@
  */
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
+import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
-import * as Sides from "../../../../../edition/Sides.js"
-import { makeMutex } from "../../../../../edition/Waits.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
+import { makeMutex } from "../../../../../fibers/Waits.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../../SharedLogError.js"
 import { type Answers, type Method, resultOf, txnMessage, type WatchMessage } from "./messages.js"
 import type { Options } from "./options.js"
@@ -112,16 +112,16 @@ class Login {
   renew(at: number, stale: string | undefined): Effect.Effect<void, LogRefused | Unanswered> {
     const { refusal: before, user } = this
     if (user === undefined) return Effect.fail(refusal("Authentication", "etcd requires a user and a password"))
-    return this.inTurn(Effect.gen(this, function*() {
+    return this.inTurn(Effect.gen({ self: this }, function*() {
       if (this.token !== stale) return
       if (this.refusal !== before) return yield* this.refusal!
-      const answer = yield* Effect.either(this.authenticate(at, { name: user.user, password: user.password }))
-      const error = Either.isLeft(answer) ? Sides.left(answer) : undefined
+      const answer = yield* Effect.result(this.authenticate(at, { name: user.user, password: user.password }))
+      const error = Result.isFailure(answer) ? answer.failure : undefined
       if (error !== undefined && !error.detail.includes("authentication is not enabled")) {
         if (error._tag === "LogRefused" && isOfCluster(error)) this.refusal = error
         return yield* error
       }
-      this.token = Either.getOrUndefined(answer)
+      this.token = Result.getOrUndefined(answer)
       this.isDue = false
     }))
   }
@@ -138,7 +138,7 @@ interface Try {
 /** Returns the functions that send a request to the current endpoint, and repeat it. */
 const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, timeoutMillis, user }: Settings) => {
   let current = 0
-  const isLeaderUnsure = Effect.unsafeMakeLatch(true)
+  const isLeaderUnsure = new Microtask.Latch(true)
   const attemptMillis = timeoutMillis / 3
 
   const to = (call: Call, at: number, as: string | undefined): Request => ({
@@ -176,9 +176,9 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
       const first = made ?? tryOf(call, current)
       const errors: Array<LogRefused | Unanswered> = []
       for (let tried = first, tries = 1, pause = firstPauseMillis;; tries++) {
-        const answer = yield* Effect.either(once(call, tried))
-        if (Either.isRight(answer)) return { ...Sides.right(answer), isRepeated: errors.some(mayBeExecuted) }
-        const error = Sides.left(answer)
+        const answer = yield* Effect.result(once(call, tried))
+        if (Result.isSuccess(answer)) return { ...answer.success, isRepeated: errors.some(mayBeExecuted) }
+        const error = answer.failure
         errors.push(error)
         // only a transaction has an outcome that an earlier try at the same endpoint leaves open
         if (call.method !== "txn" && errors.length > endpoints.length) errors.shift()
@@ -187,7 +187,7 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
         }
         const next = (tried.at + 1) % endpoints.length
         if (current === tried.at) current = next
-        isLeaderUnsure.unsafeOpen()
+        isLeaderUnsure.openUnsafe()
         const isOver = now() - first.begun + pause + attemptMillis > timeoutMillis
         // what was never sent is not worth a wait: the caller knows better whether to try again
         if (isOver || (!errors.some(isSent) && tries >= endpoints.length)) return yield* conclusionOf(errors)
@@ -221,8 +221,8 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
     persist,
     start,
     stream: (request: Call) => Stream.suspend(() => transport.stream(to(request, current, login.token))),
-    doubtLeader: () => isLeaderUnsure.unsafeOpen(),
-    follow: endpoints.length > 1 ? Effect.forever(follow) : Effect.never
+    doubtLeader: () => isLeaderUnsure.openUnsafe(),
+    follow: endpoints.length > 1 ? Microtask.forever(follow) : Effect.never
   }
 }
 

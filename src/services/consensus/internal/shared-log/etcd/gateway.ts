@@ -5,15 +5,17 @@
  * @internal
  */
 import { Agent, type Dispatcher } from "@effect/platform-node/Undici"
-import * as HttpBody from "@effect/platform/HttpBody"
-import * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as HttpBody from "effect/http/HttpBody"
+import type * as HttpClient from "effect/http/HttpClient"
+import * as HttpClientRequest from "effect/http/HttpClientRequest"
 import * as Predicate from "effect/Predicate"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
+import * as OldHttpClient from "../../../../../old/platform/HttpClient.js"
+import * as OldStream from "../../../../../old/Stream.js"
 import { base64, type Method } from "./messages.js"
 import type { Tls } from "./options.js"
 import type { Answer, DirectTransport, Request, Start, Transport } from "./transport.js"
@@ -42,7 +44,7 @@ const httpOf = ({ endpoint, messages, method }: Request) =>
 const objectOf = (text: string): { readonly [key: string | symbol]: unknown } | undefined => {
   try {
     const value: unknown = JSON.parse(text)
-    return Predicate.isRecord(value) ? value : undefined
+    return Predicate.isObject(value) ? value : undefined
   } catch {
     return undefined
   }
@@ -53,11 +55,11 @@ const answerOf = (method: Method, status: number, text: string): Answer => {
   const isStreaming = method === "keepAlive" || method === "watch"
   const json = objectOf(isStreaming ? text.split("\n", 1)[0]! : text)
   const error = json?.["error"]
-  if (Predicate.isRecord(error)) {
+  if (Predicate.isObject(error)) {
     return errorAnswer(Number(error["grpc_code"] ?? error["code"]), String(error["message"]))
   }
   const message = isStreaming ? json?.["result"] : json
-  if (status === 200 && Predicate.isRecord(message)) return { status, message, text: "" }
+  if (status === 200 && Predicate.isObject(message)) return { status, message, text: "" }
   const said = error ?? json?.["message"] // etcd 3.6 has only the second field
   return { status, text: typeof said === "string" ? said : text.trim().slice(0, 200) }
 }
@@ -66,7 +68,7 @@ const answersOf = <E>(pieces: Stream.Stream<Uint8Array, E>): Stream.Stream<Answe
   Stream.map(Stream.splitLines(Stream.decodeText(pieces)), (line) => answerOf("watch", 200, line))
 
 export const overClient = (client: HttpClient.HttpClient): Transport => {
-  const http = client.pipe(HttpClient.withTracerDisabledWhen(() => true), HttpClient.withTracerPropagation(false))
+  const http = client.pipe(OldHttpClient.withTracerDisabledWhen(() => true), OldHttpClient.withTracerPropagation(false))
   const execute = (request: Request) => {
     const { body, method, url } = httpOf(request)
     return http.execute(
@@ -81,7 +83,7 @@ export const overClient = (client: HttpClient.HttpClient): Transport => {
       Effect.flatMap(
         execute(request),
         (response) => Effect.map(response.text, (text) => answerOf(request.method, response.status, text))
-      ).pipe(Effect.timeoutFail({ duration: timeoutMillis, onTimeout: () => new Late() })),
+      ).pipe(Effect.timeoutOrElse({ duration: timeoutMillis, orElse: () => Effect.fail(new Late()) })),
     stream: (request) => answersOf(Stream.unwrap(Effect.map(execute(request), (response) => response.stream)))
   }
 }
@@ -172,7 +174,7 @@ export const overUndici = (tls: Tls | undefined): Effect.Effect<DirectTransport,
       return () => abort(new Late())
     }
     return direct(start, (request) =>
-      answersOf(Stream.async<Uint8Array, Error>((emit) => {
+      answersOf(OldStream.async<Uint8Array, Error>((emit) => {
         const abort = open(request, {
           onData: (piece) => void emit.single(piece),
           onEnd: (error) => void (error === undefined ? emit.end() : emit.fail(error))

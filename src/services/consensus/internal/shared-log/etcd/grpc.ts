@@ -11,9 +11,9 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
-import * as Stream from "effect/Stream"
+import type * as Stream from "effect/Stream"
+import * as OldStream from "../../../../../old/Stream.js"
 import { Connection, loadLibrary } from "./connection.js"
 import type { Tls } from "./options.js"
 import type { Answer, DirectTransport, Request, Start } from "./transport.js"
@@ -138,7 +138,7 @@ const within = (promise: Promise<void>, millis: number): Promise<void> =>
   })
 
 const watch = (connection: Connection, request: Request): Stream.Stream<Answer, unknown> =>
-  Stream.async<Answer, unknown>((emit) =>
+  OldStream.async<Answer, unknown>((emit) =>
     Effect.sync(
       connection.call(request, (exit) =>
         void Exit.match(exit, {
@@ -161,7 +161,7 @@ export const overGrpc = (
       yield* Effect.logInfo(`shared log: requests use etcd's gateway, because gRPC needs @grpc/grpc-js (${problem})`)
       return gateway
     }
-    const fork = Runtime.runFork(yield* Effect.runtime<never>())
+    const fork = Effect.runForkWith(yield* Effect.context<never>())
     const routes = new Map<string, Route>()
     for (const endpoint of endpoints) {
       const url = new URL(endpoint)

@@ -145,10 +145,10 @@ const newsOf = (messages: Stream.Stream<WatchMessage, unknown>, head: Log["head"
       return batch === undefined ? head : Effect.succeed(positionOf(batch))
     }),
     Stream.timeout(watchMillis),
-    Stream.catchAll(() => Stream.empty)
+    Stream.catch(() => Stream.empty)
   )
   // between two watches, a request renews the token, and finds a member that answers
-  const pause = Effect.orElse(Effect.delay(head, rewatchMillis), () => Effect.as(Effect.sleep(refusedMillis), 0))
+  const pause = Effect.catch(Effect.delay(head, rewatchMillis), () => Effect.as(Effect.sleep(refusedMillis), 0))
   return Stream.filter(Stream.forever(Stream.concat(watch, Stream.fromEffect(pause))), (position) => position > 0)
 }
 

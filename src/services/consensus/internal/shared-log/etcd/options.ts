@@ -1,5 +1,5 @@
 /** The options of a shared log in etcd. */
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 
 /**
  * @since 0.2.0
@@ -16,12 +16,12 @@ export interface Options {
   /** The prefix of all keys. Defaults to `synod`. */
   readonly prefix?: string | undefined
   /** How long an operation may take. Defaults to 5 seconds. */
-  readonly timeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
   /**
    * How long a leadership outlasts its last sign of life. etcd counts in whole seconds, and grants 2 seconds or more.
    * Defaults to 3 seconds.
    */
-  readonly lease?: Duration.DurationInput | undefined
+  readonly lease?: Duration.Input | undefined
   /**
    * The largest request that etcd accepts, its option `--max-request-bytes`. Defaults to 1,572,864, as there. An append
    * holds 65,536 bytes less.

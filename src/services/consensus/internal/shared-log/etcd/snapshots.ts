@@ -37,7 +37,7 @@ export const makeSnapshots = (
   const pieceOf = (name: string, index: number): string => `${keys.pieces}${name}/${ordered(index)}`
 
   const write = <E>(name: string, pieces: Stream.Stream<Uint8Array, E>) =>
-    Stream.runFoldEffect(pieces, 0, (count, piece) =>
+    Stream.runFoldEffect(pieces, () => 0, (count, piece) =>
       piece.length > limits.pieceBytes
         ? Effect.fail(refusal("TooLarge", `a piece has ${piece.length} bytes, and the limit is ${limits.pieceBytes}`))
         : Effect.as(txn([put(pieceOf(name, count), piece)]), count + 1))
@@ -65,13 +65,13 @@ export const makeSnapshots = (
         if (isCovered(position, before)) return
         const name = nameAt(position, makeUnique())
         const count = yield* Effect.onExit(
-          Effect.zipLeft(write(name, pieces), head),
+          Effect.tap(write(name, pieces), head),
           (exit) => Exit.isSuccess(exit) ? Effect.void : Effect.ignore(txn([removeAll(`${keys.pieces}${name}/`)]))
         )
         yield* publish(name, count, before)
       }),
     load: Effect.map(newest, (text) =>
-      Option.map(Option.fromNullable(text), (text) => {
+      Option.map(Option.fromNullishOr(text), (text) => {
         const [name, count] = parse(text)
         const piece = (index: number) =>
           Effect.flatMap(txn([get(pieceOf(name, index)), get(keys.snapshot)]), (answer) => {

@@ -6,6 +6,7 @@
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Stream from "effect/Stream"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import type { Encode, Method } from "./messages.js"
 
 export interface Call {
@@ -61,7 +62,7 @@ export interface DirectTransport extends Transport {
 
 export const direct = (start: Start, stream: Transport["stream"]): DirectTransport => ({
   start,
-  send: (request, timeoutMillis) => Effect.async((resume) => Effect.sync(start(request, timeoutMillis, resume))),
+  send: (request, timeoutMillis) => Microtask.callback((resume) => Effect.sync(start(request, timeoutMillis, resume))),
   stream
 })
 

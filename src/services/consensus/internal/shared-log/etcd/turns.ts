@@ -11,8 +11,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../../edition/time/Durations.js"
 import { bufferOf } from "../../../../../network/codec/slab.js"
+import * as Durations from "../../../../../time/Durations.js"
 import type { LogError } from "../../../SharedLogError.js"
 import { type EtcdClient, unavailable } from "./client.js"
 import type { Keys } from "./keys.js"
@@ -75,7 +75,7 @@ export class Turns {
       ...(first !== undefined && this.isOverdue(first) ? [removal(first.key)] : []),
       ...(joins ? [put(key, String(Math.ceil(roundTrips * tryMillis + marginMillis)))] : [])
     ]
-    return Effect.gen(this, function*() {
+    return Effect.gen({ self: this }, function*() {
       if (writes.length === 0) yield* Durations.sleep(pollMillis)
       const { check, operations } = this.view.look()
       const answer = yield* Effect.catchTag(

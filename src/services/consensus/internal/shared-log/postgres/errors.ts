@@ -3,7 +3,7 @@
  *
  * @internal
  */
-import type { SqlError } from "@effect/sql/SqlError"
+import type { SqlError } from "effect/sql/SqlError"
 import { detailOf, type Refusal, refusalOf } from "../../../../../postgres/refusal.js"
 import { notAcquired } from "../../../../../postgres/sessions.js"
 import { codeOf, isSqlState, reasonOf } from "../../../../../postgres/sql.js"

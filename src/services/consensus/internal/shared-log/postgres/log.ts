@@ -4,11 +4,10 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Random from "effect/Random"
+import * as Result from "effect/Result"
 import { Buffer } from "node:buffer"
-import * as Sides from "../../../../../edition/Sides.js"
 import { bufferOf } from "../../../../../network/codec/slab.js"
 import type { Row, Rows } from "../../../../../postgres/columns.js"
 import * as Columns from "../../../../../postgres/columns.js"
@@ -38,7 +37,10 @@ interface Database {
 }
 
 export const open = (database: Database, name: string): Effect.Effect<Log, LogError> =>
-  Effect.flatMap(Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER), (firstMark) => openAt(database, name, firstMark))
+  Effect.flatMap(
+    Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER, { halfOpen: true }),
+    (firstMark) => openAt(database, name, firstMark)
+  )
 
 const runOn = (runner: Runner): Run => (read, statement, ...parameters) =>
   Effect.mapError(Columns.reading(runner.run(statement, ...parameters), read), failure)
@@ -82,14 +84,14 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
         last.mark
       ]]
     runner.attempt(statement, parameters, (reply) => {
-      const result = Either.flatMap(reply, (rows) => Columns.checked(rows, optionalInteger("previous")))
-      if (Either.isLeft(result)) {
+      const result = Result.flatMap(reply, (rows) => Columns.checked(rows, optionalInteger("previous")))
+      if (Result.isFailure(result)) {
         nextMark += 2 ** markBits // others may have read these entries, and this client would not notice their loss
-        return onDone(Exit.fail(appendFailure(Sides.left(result))))
+        return onDone(Exit.fail(appendFailure(result.failure)))
       }
-      const previous = Sides.right(result)
+      const previous = result.success
       // nothing was appended: the log is gone, or lacks what was seen
-      if (previous === undefined) return void Effect.runCallback(Effect.zipRight(head, last.gone), { onExit: onDone })
+      if (previous === undefined) return void Effect.runCallback(Effect.andThen(head, last.gone), { onExit: onDone })
       last.saw(previous + entries.length, mark)
       news.tell(id, previous + entries.length)
       onDone(Exit.succeed({ positions: entries.map((_, i) => previous + 1 + i), previous }))
@@ -237,7 +239,7 @@ const create = (
   return Effect.flatMap(run(foundIn, statements.find, id), ({ found, isOutlived }) => {
     if (isOutlived) return lostRows(name, "log", "the current row")
     if (found === null) {
-      return Effect.zipRight(run(nothing, statements.create, id, shown), create(name, run, statements))
+      return Effect.andThen(run(nothing, statements.create, id, shown), create(name, run, statements))
     }
     const detail = `the logs ${shown} and ${found} have the same number`
     return found === shown ? Effect.void : new LogRefused({ engine, reason: "Configuration", detail })

@@ -13,11 +13,13 @@ import * as Queue from "effect/Queue"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
-import * as Streams from "../../../../../edition/Streams.js"
-import * as Durations from "../../../../../edition/time/Durations.js"
+import * as Microtask from "../../../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
+import * as Streams from "../../../../../fibers/Streams.js"
 import { type Listen, notification } from "../../../../../postgres/listen.js"
 import type { Runner } from "../../../../../postgres/runner.js"
 import { reasonOf } from "../../../../../postgres/sql.js"
+import * as Durations from "../../../../../time/Durations.js"
 
 /** Between two notifications of one log, between two tests of the connection, and until a test must have arrived. */
 const restMillis = 10
@@ -67,7 +69,7 @@ export class Notifications {
   tell(log: string, position: number): void {
     if (this.isAlone || this.deafConnections > 0) return
     this.waiting.set(log, position)
-    Queue.unsafeOffer(this.due, undefined)
+    Queue.offerUnsafe(this.due, undefined)
   }
 
   of(log: string): Stream.Stream<number> {
@@ -87,12 +89,12 @@ export class Notifications {
     })
 
   readonly telling: Effect.Effect<never> = Effect.suspend(() =>
-    Effect.forever(Effect.flatMap(Queue.take(this.due), () => {
+    Microtask.forever(Effect.flatMap(Queue.take(this.due), () => {
       const all = [...this.waiting]
       this.waiting.clear()
       const payloads = [...(this.isAsked ? ["here"] : []), ...all.map(([log, position]) => `${log} ${position}`)]
       this.isAsked = false
-      return Effect.zipRight(
+      return Effect.andThen(
         Effect.forEach(payloads, this.notify, { discard: true }),
         Durations.sleep(restMillis)
       )
@@ -110,7 +112,7 @@ export class Notifications {
     this.company = this.now()
     if (log === "hello") {
       this.isAsked = true
-      Queue.unsafeOffer(this.due, undefined)
+      Queue.offerUnsafe(this.due, undefined)
     }
     for (const push of this.listeners.get(log ?? "") ?? []) push(Number(position))
   }
@@ -119,8 +121,8 @@ export class Notifications {
   private readonly testing: Effect.Effect<string> = Effect.suspend(() => {
     this.isHeard = false
     return Durations.sleep(testMillis).pipe(
-      Effect.zipRight(this.notify("test")),
-      Effect.zipLeft(Durations.sleep(answerMillis)),
+      Effect.andThen(this.notify("test")),
+      Effect.tap(Durations.sleep(answerMillis)),
       Effect.flatMap((isSent) => {
         if (this.isHeard) return this.testing
         if (isSent && !this.isListening) this.deafConnections++
@@ -131,14 +133,14 @@ export class Notifications {
 
   private readonly hello: Effect.Effect<boolean> = Effect.suspend(() => {
     this.isListening = false
-    return Effect.zipRight(Durations.sleep(helloMillis), this.notify("hello"))
+    return Effect.andThen(Durations.sleep(helloMillis), this.notify("hello"))
   })
 
   /** Warns once, until notifications arrive again. */
   private report(reason: string): Effect.Effect<void> {
     if (this.isReported) return Effect.void
     this.isReported = true
-    return Effect.logWarning(`shared log: no notifications from PostgreSQL (${reason}); polling until they arrive`)
+    return ObservedLog.warning(`shared log: no notifications from PostgreSQL (${reason}); polling until they arrive`)
   }
 
   readonly listening: Effect.Effect<never> = Effect.suspend(() =>
@@ -147,10 +149,10 @@ export class Notifications {
         onFailure: reasonOf,
         onSuccess: () => "the connection was lost"
       }),
-      Effect.raceFirst(Effect.zipRight(this.hello, this.testing)),
+      Effect.raceFirst(Effect.andThen(this.hello, this.testing)),
       Effect.flatMap((reason) => this.report(reason)),
       Effect.flatMap(() => Durations.sleep(Math.min(retryMillis * 4 ** this.deafConnections, maxRetryMillis))),
-      Effect.forever
+      Microtask.forever
     )
   )
 }
@@ -158,15 +160,15 @@ export class Notifications {
 /** Sends and receives notifications until the Scope closes. */
 export const make = (server: Server, channel: string): Effect.Effect<Notifications, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const client = String(yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER))
+    const client = String(yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER, { halfOpen: true }))
     const news = new Notifications(
       server,
       channel,
       client,
-      yield* Queue.sliding<void>(1),
+      yield* Microtask.queue<void>({ capacity: 1, strategy: "sliding" }),
       yield* Durations.makeStopwatch
     )
-    yield* Effect.forkScoped(news.listening)
-    yield* Effect.forkScoped(news.telling)
+    yield* Microtask.forkScoped(news.listening)
+    yield* Microtask.forkScoped(news.telling)
     return news
   })

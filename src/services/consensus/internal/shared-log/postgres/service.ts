@@ -4,12 +4,13 @@
  * @internal
  */
 import * as PgClients from "@effect/sql-pg/PgClient"
-import type { SqlClient } from "@effect/sql/SqlClient"
-import * as Duration from "effect/Duration"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
+import * as Result from "effect/Result"
+import type { SqlClient } from "effect/sql/SqlClient"
 import { checkUntestedEffect } from "../../../../../actor/internal/untestedEffect.js"
-import * as Sides from "../../../../../edition/Sides.js"
+import { clampedMillis } from "../../../../../fibers/clamping.js"
+import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
 import { Backlog } from "../../../../../postgres/backlog.js"
 import { boolean, onlyRow, reading, type Row } from "../../../../../postgres/columns.js"
 import { driverOf, sharing } from "../../../../../postgres/driver.js"
@@ -30,9 +31,9 @@ import { prepare, tablesOf } from "./tables.js"
 /** The options of `PostgresLog.layer`. */
 interface Options {
   readonly schema?: string | undefined
-  readonly timeout?: Duration.DurationInput | undefined
-  readonly lease?: Duration.DurationInput | undefined
-  readonly startTimeout?: Duration.DurationInput | undefined
+  readonly timeout?: Duration.Input | undefined
+  readonly lease?: Duration.Input | undefined
+  readonly startTimeout?: Duration.Input | undefined
 }
 
 export const schemaOf = ({ schema = "synod" }: Pick<Options, "schema">): string => checkedSchema("postgres log", schema)
@@ -41,8 +42,8 @@ export const schemaOf = ({ schema = "synod" }: Pick<Options, "schema">): string 
 export const logsOf = (options: Options) => {
   const schema = schemaOf(options)
   const tables = tablesOf(schema)
-  const timeoutMillis = Duration.toMillis(options.timeout ?? "5 seconds")
-  const leaseMillis = Duration.toMillis(options.lease ?? "3 seconds")
+  const timeoutMillis = clampedMillis(options.timeout ?? "5 seconds")
+  const leaseMillis = clampedMillis(options.lease ?? "3 seconds")
   if (!(timeoutMillis >= 1)) throw new RangeError("postgres log: timeout must be at least 1 ms")
   if (!(leaseMillis >= 100)) throw new RangeError("postgres log: lease must be at least 100 ms")
   const startMillis = startMillisOf(options.startTimeout)
@@ -51,12 +52,12 @@ export const logsOf = (options: Options) => {
     const client = yield* PgClients.PgClient
     const sql = client.withoutTransforms()
     const attempt = driverOf(client).pipe(
-      Effect.tap((found) => Either.isLeft(found) ? checkSharedPool(sql, Sides.left(found)) : Effect.void),
+      Effect.tap((found) => Result.isFailure(found) ? checkSharedPool(sql, found.failure) : Effect.void),
       Effect.tap(() => prepare(sql, tables))
     )
     const found = yield* Effect.mapError(awaitDatabase(attempt, startMillis), startFailure)
-    if (Either.isLeft(found)) yield* Effect.logWarning(`shared log: ${sharing(Sides.left(found))}`)
-    const driver = Either.getOrUndefined(found)
+    if (Result.isFailure(found)) yield* ObservedLog.warning(`shared log: ${sharing(found.failure)}`)
+    const driver = Result.getOrUndefined(found)
     const backlog = new Backlog(identifier(schema), { hasLockTimeout: false })
     const budget = driver?.budget
     const runner = new Runner(budget?.log ?? (yield* sessionsOf(client, driver)), timeoutMillis, backlog)
@@ -75,7 +76,7 @@ export const logsOf = (options: Options) => {
 
 /** A commit whose wait for a standby is cancelled succeeds with a warning, which a shared pool does not pass on. */
 const checkSharedPool = (sql: SqlClient, reason: string) =>
-  Effect.zipRight(
+  Effect.andThen(
     checkSharedClient(sql),
     reading(sql.unsafe<Row>(`SELECT ${waitsForStandby} AS waits`), (rows) => {
       if (!boolean(onlyRow(rows), "waits")) return

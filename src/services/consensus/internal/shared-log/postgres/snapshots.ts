@@ -13,6 +13,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
+import * as Microtask from "../../../../../fibers/Microtask.js"
 import { bufferOf } from "../../../../../network/codec/slab.js"
 import { boolean, bytes, integer, onlyRow, orNull, type Rows } from "../../../../../postgres/columns.js"
 import type { LogError } from "../../../SharedLogError.js"
@@ -49,17 +50,17 @@ export const snapshotsOf = (run: Run, statements: Statements, name: string, head
       const before = yield* newest
       const saved = before?.position ?? -1
       if (saved > position || (saved === position && before?.isWhole === true)) return // nodes that stop together save the same
-      const id = yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER)
+      const id = yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER, { halfOpen: true })
       let count = 0
       yield* run(nothing, statements.announce, log, id, position)
       const after = yield* Stream.runForEach(pieces, (piece) =>
         piece.length > pieceBytes
           ? tooLarge(`a piece with ${piece.length} bytes`)
           : run(nothing, statements.stage, log, id, count++, bufferOf(piece))).pipe(
-          Effect.zipRight(head),
+          Effect.andThen(head),
           Effect.flatMap(() => run(positionIn, statements.publish, log, id, position, count)),
           // pieces that this leaves go with a later snapshot
-          Effect.tapError(() => Effect.forkDaemon(Effect.ignore(run(nothing, statements.discard, log, id))))
+          Effect.tapError(() => Microtask.forkDetach(Effect.ignore(run(nothing, statements.discard, log, id))))
         )
       if (after >= position) return
       return yield* new LogUnavailable({ engine, detail: `pieces of the snapshot at ${position} were removed` })
@@ -92,7 +93,7 @@ export const snapshotsOf = (run: Run, statements: Statements, name: string, head
   const load: Log["snapshot"]["load"] = Effect.map(
     covering,
     (row) =>
-      Option.map(Option.fromNullable(row), ({ id, pieces, position }) => {
+      Option.map(Option.fromNullishOr(row), ({ id, pieces, position }) => {
         const numbers = Stream.take(Stream.iterate(0, (number) => number + 1), pieces)
         return { position, pieces: Stream.mapEffect(numbers, (number) => loadPiece(id, position, number)) }
       })

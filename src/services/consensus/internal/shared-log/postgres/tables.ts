@@ -3,14 +3,14 @@
  *
  * @internal
  */
-import type * as SqlClient from "@effect/sql/SqlClient"
-import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../../../edition/time/Durations.js"
+import type * as SqlClient from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import { reading, type Row, text } from "../../../../../postgres/columns.js"
 import { Refusal } from "../../../../../postgres/refusal.js"
 import * as Schema from "../../../../../postgres/schema.js"
 import { identifier } from "../../../../../postgres/sql.js"
+import * as Durations from "../../../../../time/Durations.js"
 
 /** The names of the tables, as they appear in a statement. */
 export interface Tables {

@@ -4,8 +4,8 @@
  *
  * @internal
  */
-import { nextTurn } from "../../../../../../edition/time/EventLoop.js"
 import { nodeFileSystem, statOf, withFile } from "../../../../../../storage/internal/FileSystem.js"
+import { nextTurn } from "../../../../../../time/EventLoop.js"
 import type { Summary } from "./checksums.js"
 import {
   checksumBytes,

@@ -29,10 +29,10 @@ export interface Device extends Thresholds {
 }
 
 /** Replaces the package `lmdb` and its files. */
-export class OtherDevice extends Context.Tag("synod/LmdbDevice")<OtherDevice, Device>() {}
+export class OtherDevice extends Context.Service<OtherDevice, Device>()("synod/LmdbDevice") {}
 
 /** Provided if a map must not change its files. Its transactions must then be taken back. */
-export class OnlyReading extends Context.Tag("synod/LmdbOnlyReading")<OnlyReading, boolean>() {}
+export class OnlyReading extends Context.Service<OnlyReading, boolean>()("synod/LmdbOnlyReading") {}
 
 /** The check of a start is left out, because it writes marks. Each row is still checked when it is read. */
 export const readOnly = (device: Device): Device => ({

@@ -4,6 +4,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../../../../../fibers/Microtask.js"
+import * as OldEffect from "../../../../../../old/Effect.js"
 import { codeOf } from "../../../../../../storage/internal/FileSystem.js"
 import { isNoRoom } from "../../../../../../storage/internal/noRoom.js"
 import { StorageFailed } from "../../../../../../storage/StorageError.js"
@@ -54,7 +56,7 @@ const watching = (device: Device, file: string): Effect.Effect<never, Error> =>
       return yield* Effect.fail(Object.assign(new Error("the disk does not answer"), { code: "EIO" }))
     })
     // the test for room may hang as the commit does
-    const probes = Effect.forever(Effect.zipRight(expectRoom(device, file), Effect.sleep(lookMillis)))
+    const probes = Microtask.forever(Effect.andThen(expectRoom(device, file), Effect.sleep(lookMillis)))
     return yield* Effect.raceFirst(probes, patience)
   })
 
@@ -69,7 +71,7 @@ const explained = (device: Device, file: string, reason: unknown): Effect.Effect
 const reasonOf = (error: unknown): Effect.Effect<unknown> => {
   if (!(error instanceof Error && "commitError" in error)) return Effect.succeed(error)
   const reason = Promise.resolve(error.commitError).catch((reason: unknown) => reason)
-  return Effect.timeoutTo(Effect.promise(() => reason), {
+  return OldEffect.timeoutTo(Effect.promise(() => reason), {
     duration: lookMillis,
     onSuccess: (reason) => reason,
     onTimeout: () => error
@@ -83,6 +85,6 @@ export const failureOf = (device: Device, file: string, work: PromiseLike<unknow
   Effect.tryPromise({ try: () => work, catch: (error) => error }).pipe(
     Effect.raceFirst(watching(device, file)),
     Effect.as(undefined),
-    Effect.catchAll((error) => Effect.flatMap(reasonOf(error), (reason) => explained(device, file, reason))),
+    Effect.catch((error) => Effect.flatMap(reasonOf(error), (reason) => explained(device, file, reason))),
     Effect.runPromise
   )

@@ -9,10 +9,8 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
-import * as Fibers from "../../../../../../edition/Fibers.js"
 import { Reader, Writer } from "../../../../../../network/Codec.js"
 import { staleFile } from "../../../../../../storage/internal/FileSystem.js"
 import { isLoss } from "../../../../../../storage/internal/Salvage.js"
@@ -301,7 +299,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     pieces(this.version(), this.backlog.notes(), this.device.pieceBytes)
 
   readonly add = (piece: Uint8Array): Effect.Effect<void, StorageFailed> =>
-    Effect.zipRight(
+    Effect.andThen(
       Effect.try({
         try: () => this.write(() => this.take(piece)),
         catch: (error) => this.failedAs("the copying", error)
@@ -376,13 +374,13 @@ function* pieces(
 
 export const openLmdb = (folder: string): Effect.Effect<LmdbMap, OpenError, Scope.Scope> =>
   Effect.acquireRelease(
-    Effect.flatMap(Effect.runtime<never>(), (runtime) => {
+    Effect.flatMap(Effect.context<never>(), (runtime) => {
       const file = fileIn(folder)
-      const services = Fibers.servicesOf(runtime)
+      const services = runtime
       const given = Context.getOrElse(services, OtherDevice, () => fileDevice)
       const device = Context.getOrElse(services, OnlyReading, () => false) ? readOnly(given) : given
       const onAdding = () =>
-        Runtime.runSync(runtime)(Effect.logInfo(`${file}: adds checksums, and reads all rows once`))
+        Effect.runSyncWith(runtime)(Effect.logInfo(`${file}: adds checksums, and reads all rows once`))
       return Effect.tryPromise({
         try: async () => new LmdbMap(file, await openTrees(device, file, onAdding), device),
         catch: (error) => errorOf("the opening", file, error)

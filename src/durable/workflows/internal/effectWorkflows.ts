@@ -1,0 +1,267 @@
+/** The workflows of Effect, as far as an engine needs them. Effect 3 has them in `@effect/workflow`, and Effect 4 in `effect`. */
+import * as Cause from "effect/Cause"
+import type * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import { WebCrypto } from "effect/crypto/WebCrypto"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
+import * as Scheduler from "effect/Scheduler"
+import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
+import * as Tracer from "effect/Tracer"
+import * as Activity from "effect/workflow/Activity"
+import type * as DurableClock from "effect/workflow/DurableClock"
+import * as DurableDeferred from "effect/workflow/DurableDeferred"
+import * as Workflow from "effect/workflow/Workflow"
+import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
+import { type FiberObserver, observing, type Services } from "../../../fibers/Surroundings.js"
+import * as Clocks from "../../../time/Clocks.js"
+
+export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "effect/workflow/Workflow"
+export { WorkflowEngine, WorkflowInstance }
+
+export type AnyWorkflow = Workflow.Any
+export type AnyActivity = Activity.Any
+export type AnyDeferred = DurableDeferred.Any
+export type Instance = WorkflowInstance["Service"]
+export type Engine = WorkflowEngine["Service"]
+export type Result = Workflow.Result<unknown, unknown>
+type AnyExit = Exit.Exit<unknown, unknown>
+type AnySchema = Schema.Codec<unknown, unknown>
+
+/** The editions derive different execution ids from the same key. */
+export const edition: number = 4
+
+export const nameOf = (workflow: AnyWorkflow): string => workflow._tag
+
+/** Effect 3 keeps the function to itself. */
+export const idempotencyKeyOf = (workflow: AnyWorkflow, payload: unknown): string | undefined =>
+  workflow.idempotencyKey(payload)
+
+const decoder = new TextDecoder()
+
+/** Returns an object that differs from `real` in one member. The methods of WebCrypto need their own object as `this`. */
+const withMember = <A extends object, K extends keyof A>(real: A, name: K, member: A[K]): A =>
+  new Proxy(real, {
+    get: (_, key) => {
+      const found: unknown = key === name ? member : Reflect.get(real, key)
+      return typeof found === "function" ? found.bind(real) : found
+    }
+  })
+
+/**
+ * Returns services under which `Activity.idempotencyKey` calls `onKey` with the text that it hashes, and dies if that throws.
+ * Effect 3 has no service that sees this text.
+ */
+export const watchingKeys = (
+  context: Context.Context<never>,
+  executionId: string,
+  onKey: (text: string) => void
+): Services => {
+  const real = Context.get(context, WebCrypto)
+  const digest: typeof real.subtle.digest = (algorithm, data) => {
+    const isKey = data instanceof Uint8Array && decoder.decode(data.subarray(0, executionId.length)) === executionId
+    if (isKey) onKey(decoder.decode(data))
+    return real.subtle.digest(algorithm, data)
+  }
+  return [[WebCrypto, withMember(real, "subtle", withMember(real.subtle, "digest", digest))]]
+}
+
+/** Returns the execution and the deferred that a token names. Throws if it is no token. */
+export const parseToken = (token: string): Record<"deferredName" | "executionId" | "workflowName", string> =>
+  DurableDeferred.TokenParsed.fromString(token)
+
+export const interruption: Cause.Cause<never> = Cause.interrupt()
+
+/** Returns the ids of the fibers in whose name a fiber was interrupted. */
+export const interruptorsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<number> => [...Cause.interruptors(cause)]
+
+/** False in a finalizer, and in any other region that cannot be interrupted. */
+export const isInterruptible: Effect.Effect<boolean> = Effect.withFiber((fiber) =>
+  Effect.succeed(Reflect.get(fiber, "interruptible") === true)
+)
+
+export const suspended = (cause: Cause.Cause<never> | undefined): Result =>
+  new Workflow.Suspended(cause === undefined ? {} : { cause, failed: true })
+
+const jsonForms = new WeakMap<object, AnySchema>()
+
+/** Returns a Schema whose encoded side is JSON. The fiber that uses it has the services that it needs. */
+export const jsonOf = (given: unknown): AnySchema => {
+  const schema = given as AnySchema // the fiber that uses it has the services that it needs
+  const json = jsonForms.get(schema) ?? Schema.toCodecJson(schema)
+  jsonForms.set(schema, json)
+  return json
+}
+
+/** Each `Activity.make` brings a new Schema for its exit, whose parser would be compiled anew. That of its success is shared. */
+const decodeExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<AnyExit, unknown> => {
+  if (exit._tag === "Success") {
+    const decode = Schema.decodeUnknownEffect(jsonOf(Reflect.get(of, "successSchema")))
+    return Effect.map(decode(exit.value ?? null), Exit.succeed)
+  }
+  const schema: Schema.Codec<AnyExit, unknown> = Reflect.get(of, "exitSchemaPartial") ?? Reflect.get(of, "exitSchema")
+  return Schema.decodeUnknownEffect(schema)(exit)
+}
+
+/** Fails if Effect could not decode this exit of an activity or a deferred. Effect would turn that into a defect. */
+export const checkExit: (of: AnyActivity | AnyDeferred, exit: AnyExit) => Effect.Effect<unknown, unknown> = decodeExit
+
+/** Call it before the fiber of an instance is interrupted without a failure of the workflow. No compensation then runs. */
+export const abandon = (instance: Instance): void => {
+  instance.abandoned = true
+  instance.interrupted = false
+}
+
+/** Only `intoResult` marks the scope itself as abandoned, and the branches of a race have copies of the instance. */
+export const release = (instance: Instance): Effect.Effect<void> =>
+  Effect.forkDetach(Effect.provideService(Workflow.intoResult(Effect.interrupt), WorkflowInstance, instance), {
+    startImmediately: true
+  }).pipe(
+    Effect.flatMap(Fiber.await),
+    Effect.asVoid
+  )
+
+/**
+ * A compensation keeps the FiberRefs of the fiber that has added it, and so inherits a pending interruption. That would end it
+ * before it has begun, and the ones before it too. So it runs on a fiber of its own, which cannot be interrupted.
+ */
+export const protectFinalizers: (instance: Instance) => void = () => {}
+
+/** Returns the number of compensations and other finalizers in the scope of an instance. */
+export const countFinalizers = ({ scope: { state } }: Instance): number =>
+  state._tag === "Open" ? Number(state.finalizer !== undefined) + (state.finalizers?.size ?? 0) : 0
+
+const nanosOf = (millis: number | undefined) =>
+  millis === undefined ? undefined : BigInt(Math.round(millis)) * 1_000_000n
+
+/** Schedules read the time directly, as loggers do. Only tracers read the nanoseconds of the day directly. */
+export const clockOfBody = (
+  real: Clock.Clock,
+  read: (isCertain: boolean) => number | undefined,
+  sleep: (duration: Duration.Duration) => Effect.Effect<void>
+): Clock.Clock => ({
+  ...Clocks.make(
+    () => real.currentTimeMillisUnsafe(),
+    () => nanosOf(read(true)) ?? real.monotonicTimeNanosUnsafe(),
+    sleep
+  ),
+  currentTimeMillis: Effect.sync(() => read(true) ?? real.currentTimeMillisUnsafe()),
+  currentTimeMillisUnsafe: () => read(false) ?? real.currentTimeMillisUnsafe(),
+  currentTimeNanos: Effect.sync(() => nanosOf(read(true)) ?? real.currentTimeNanosUnsafe())
+})
+
+export interface Observer extends FiberObserver {
+  /** Effect begins the span of an activity before it asks the engine. `name` is that of any span. */
+  readonly hasSpan: (name: string, attempt: number) => boolean
+}
+
+/** Runs an effect with a Tracer that tells the observer what its fibers do. */
+export const observed = <A, E, R>(effect: Effect.Effect<A, E, R>, observer: Observer): Effect.Effect<A, E, R> =>
+  Effect.flatMap(Effect.tracer, (tracer) =>
+    Effect.withTracer(
+      effect,
+      Tracer.make({
+        span: (options) =>
+          observer.hasSpan(options.name, Fiber.getCurrent()?.getRef(Activity.CurrentAttempt) ?? 1)
+            ? tracer.span(options)
+            : new Tracer.NativeSpan(options),
+        context: observing(tracer, observer)
+      })
+    ))
+
+/** Decides the order of the tasks of some fibers, whatever the Scheduler prefers. */
+export interface Order {
+  readonly appliesTo: (fiber: Fiber.Fiber<unknown, unknown> | undefined) => boolean
+  /** Takes a task, and returns what the Scheduler must run in its place. */
+  readonly enqueue: (task: () => void) => () => void
+}
+
+/** Such a fiber yields only after this number of operations, which is Effect's default. */
+const maxOperations = 2_048
+
+export const inOrder = <A, E, R>(effect: Effect.Effect<A, E, R>, order: Order): Effect.Effect<A, E, R> =>
+  Effect.withFiber((parent) => {
+    const inner = parent.getRef(Scheduler.Scheduler)
+    return Effect.provideService(effect, Scheduler.Scheduler, {
+      executionMode: inner.executionMode,
+      shouldYield: (fiber) =>
+        inner.shouldYield(fiber) && (fiber.currentOpCount >= maxOperations || !order.appliesTo(fiber)),
+      makeDispatcher: () => {
+        const dispatcher = inner.makeDispatcher()
+        return {
+          scheduleTask: (task, ...rest) =>
+            dispatcher.scheduleTask(order.appliesTo(Fiber.getCurrent()) ? order.enqueue(task) : task, ...rest),
+          flush: () => dispatcher.flush()
+        }
+      }
+    })
+  })
+
+/** The deferred of a running `deferredDone`. Effect passes only its name to the engine. */
+export const CompletedDeferred = Context.Reference<AnyDeferred | undefined>("synod/ActorWorkflows/Deferred", {
+  defaultValue: () => undefined
+})
+
+/** `Encoded` of Effect, with the methods of both editions. `isPatient` is false if the caller limits its waiting. */
+export interface Methods {
+  register(
+    workflow: AnyWorkflow,
+    body: (payload: object, executionId: string) => Effect.Effect<unknown, unknown, WorkflowInstance | WorkflowEngine>
+  ): Effect.Effect<void, never, Scope.Scope>
+  execute(workflow: AnyWorkflow, options: {
+    readonly executionId: string
+    readonly payload: object
+    readonly discard: boolean
+    readonly detached?: boolean | undefined
+    readonly isPatient: boolean
+  }): Effect.Effect<Result | void>
+  poll(workflow: AnyWorkflow, executionId: string): Effect.Effect<Result | undefined>
+  awaitComplete(workflow: AnyWorkflow, executionId: string): Effect.Effect<void>
+  interrupt(workflow: AnyWorkflow, executionId: string, isUnsafe: boolean): Effect.Effect<void>
+  resume(workflow: AnyWorkflow, executionId: string): Effect.Effect<void>
+  activityExecute(activity: AnyActivity, attempt: number): Effect.Effect<Result, never, WorkflowInstance>
+  deferredResult(deferred: AnyDeferred): Effect.Effect<AnyExit | undefined, never, WorkflowInstance>
+  deferredDone(options: {
+    readonly workflowName: string
+    readonly executionId: string
+    readonly deferredName: string
+    readonly exit: AnyExit
+  }): Effect.Effect<void>
+  scheduleClock(clock: DurableClock.DurableClock): Effect.Effect<void>
+}
+
+/** The exit of a running `deferredDone` before Effect has encoded it, which drops the stacks of its defects. */
+export const CompletedExit = Context.Reference<Exit.Exit<unknown, unknown> | undefined>("synod/ActorWorkflows/Exit", {
+  defaultValue: () => undefined
+})
+
+export const engineOf = (methods: Methods): Engine => {
+  const engine = makeUnsafe({
+    ...methods,
+    execute: (workflow, options) => {
+      const isPatient = workflow.suspendedRetrySchedule === undefined
+      return methods.execute(workflow, { ...options, isPatient }) as Effect.Effect<never> // a result, unless `discard` is set
+    },
+    poll: (workflow, executionId) => Effect.map(methods.poll(workflow, executionId), Option.fromUndefinedOr),
+    interrupt: (workflow, executionId) => methods.interrupt(workflow, executionId, false),
+    interruptUnsafe: (workflow, executionId) => methods.interrupt(workflow, executionId, true),
+    deferredResult: (deferred) => Effect.map(methods.deferredResult(deferred), Option.fromUndefinedOr),
+    scheduleClock: (_, { clock }) => methods.scheduleClock(clock)
+  })
+  return {
+    ...engine,
+    activityExecute: (activity, attempt) =>
+      Effect.flatMap(methods.activityExecute(activity, attempt), (result): Effect.Effect<Result> => {
+        if (result._tag === "Suspended") return Effect.succeed(result)
+        return Effect.map(Effect.orDie(decodeExit(activity, result.exit)), (exit) => new Workflow.Complete({ exit }))
+      }) as Effect.Effect<never>, // the Schemas of the activity have decoded it
+    deferredDone: (deferred, options) =>
+      Effect.provideService(engine.deferredDone(deferred, options), CompletedDeferred, deferred).pipe(
+        Effect.provideService(CompletedExit, options.exit)
+      )
+  }
+}

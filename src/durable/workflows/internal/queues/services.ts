@@ -1,0 +1,62 @@
+/** The persisted queues of Effect, as far as a store needs them. Effect 3 has them in `@effect/experimental`. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import {
+  isDeadLetterCause,
+  makeFactory,
+  PersistedQueueError,
+  PersistedQueueFactory,
+  PersistedQueueStore
+} from "effect/persistence/PersistedQueue"
+import type { QueueStore } from "../stores.js"
+
+export type Services = PersistedQueueFactory | PersistedQueueStore
+
+const errorOf = (cause: Error) => new PersistedQueueError({ message: cause.message, cause })
+
+/** Effect wraps the error of the Schema. */
+const fatalIn = (cause: Cause.Cause<unknown>): Error | undefined =>
+  isDeadLetterCause(cause)
+    ? new Error("its worker cannot decode it", { cause: Reflect.get(Object(Cause.squash(cause)), "cause") })
+    : undefined
+
+export const servicesOf = (own: QueueStore): Context.Context<Services> => {
+  const store = PersistedQueueStore.of({
+    offer: ({ deduplicate, delay = Duration.zero, element, id, isCustomId, name }) =>
+      Effect.mapError(
+        own.offer({
+          name,
+          id,
+          isCustomId,
+          element,
+          delay: Duration.toMillis(delay),
+          reopens: deduplicate === "untilExecuted"
+        }),
+        errorOf
+      ),
+    take: ({ maxAttempts, name, retryDelay }) =>
+      own.take({
+        name,
+        maxAttempts,
+        retryDelay: (attempt) => Effect.map(retryDelay(attempt), Duration.toMillis),
+        fatalIn
+      }).pipe(Effect.mapBoth({
+        onFailure: errorOf,
+        onSuccess: ({ attempt, element, id }) => ({ id, element, attempts: attempt })
+      })),
+    // each item that has ended has a reminder that deletes it
+    cleanup: () => Effect.void
+  })
+  const plain = Effect.runSync(Effect.provideService(makeFactory, PersistedQueueStore, store))
+  const factory = PersistedQueueFactory.of({
+    make: (options) =>
+      Effect.zipWith(plain.make(options), Effect.context<never>(), (queue, home) => ({
+        ...queue,
+        offer: (...given) => own.withSchema(queue.offer(...given), options.schema),
+        take: (f, ...rest) => Effect.andThen(own.enter(home), queue.take((...item) => own.watch(f(...item)), ...rest))
+      }))
+  })
+  return Context.add(Context.make(PersistedQueueStore, store), PersistedQueueFactory, factory)
+}

@@ -1,0 +1,33 @@
+/** In Effect 4 a FiberRef is a service, and each SQL client has keys of its own for its transaction. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as References from "effect/References"
+import * as Tracer from "effect/Tracer"
+import * as OldFiberRef from "../old/FiberRef.js"
+
+/** `@effect/sql` is an optional dependency, so its tag is named by its key. */
+const keys = new Set<string>([Tracer.ParentSpan.key, References.CurrentLogSpans.key, References.TracerSpanLinks.key])
+
+const ofTransaction = /^effect\/sql\/.*Transaction(Connection|Semaphore|Service)/
+
+/** Declares that a service belongs to one request. */
+export const addService = ({ key }: { readonly key: string }): void => void keys.add(key)
+
+/** Makes a FiberRef that belongs to one request. Its value does not return from a child fiber either. */
+export const makeRef = <A>(initial: A): Context.Reference<A> => {
+  const ref = OldFiberRef.unsafeMake(initial)
+  addService(ref)
+  return ref
+}
+
+/** Returns the FiberRefs and services of a fiber without those of its request. */
+export const strip = <R>(references: Context.Context<R>): Context.Context<R> =>
+  Context.makeUnsafe(new Map([...references.mapUnsafe].filter(([key]) => !keys.has(key) && !ofTransaction.test(key))))
+
+/** Runs an effect without the services and FiberRefs of the present request. Fibers that it starts have none either. */
+export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.updateContext(effect, strip<R>)
+
+/** Returns the services that are not the same as in `around`. */
+export const without = (context: Context.Context<never>, around: Context.Context<never>): Context.Context<never> =>
+  Context.makeUnsafe(new Map([...context.mapUnsafe].filter(([key, service]) => around.mapUnsafe.get(key) !== service)))

@@ -1,0 +1,174 @@
+/** The checks of Effect 4 as refinements, with the names and the limits that their descriptions have in Effect 3. */
+import * as BigDecimal from "effect/BigDecimal"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Source from "effect/SchemaAST"
+import * as AST from "./SchemaAST.js"
+
+export type Check = Source.Check<never>
+
+type Filter = Source.Filter<never>
+
+/** The annotations of a Schema of Effect 4 that name it, and those whose keys are symbols. */
+export const namesIn = (annotations: object = {}): AST.Annotations =>
+  Object.fromEntries(
+    Reflect.ownKeys(annotations)
+      .filter((key) => typeof key === "symbol" || ["identifier", "title", "description"].includes(key))
+      .flatMap((key) => Reflect.get(annotations, key) === undefined ? [] : [[key, Reflect.get(annotations, key)]])
+  )
+
+const lastCheckOf = ({ ast }: Schema.Top): Check => ast.checks!.at(-1)!
+
+const [int, natural] = [Schema.Int, Schema.Natural].map(lastCheckOf) as [Filter, Filter]
+
+/** The Schemas of Effect that have an identifier in Effect 3. */
+const identifiers = new Map<Check, string>(
+  (["Int", "Finite", "NonEmptyString", "Trimmed", "Char"] as const).map((name) => [lastCheckOf(Schema[name]), name])
+)
+
+/** Adds the check at `index` to a node. `Natural` has the checks of `NonNegativeInt` in the other order. */
+export const refined = (from: AST.AST, checks: ReadonlyArray<Check>, index: number): AST.AST => {
+  const check = checks[index]!
+  if (check === int && isNatural(checks[index + 1])) return from
+  if (checks[index - 1] !== int || !isNatural(check)) return add(from, check, identifiers.get(check))
+  const whole = add(add(from, natural, "NonNegative"), int, "NonNegativeInt")
+  return check === natural ? whole : AST.annotations(whole, namesIn(check.annotations))
+}
+
+const isNatural = (check: Check | undefined): boolean => check?._tag === "Filter" && check.run === natural.run
+
+const add = (from: AST.AST, check: Check, identifier?: string): AST.AST => {
+  const names = { ...(identifier !== undefined && { identifier }), ...namesIn(check.annotations) }
+  if (check._tag === "FilterGroup") {
+    const all = check.checks.reduce((ast: AST.AST, one) => add(ast, one), from)
+    return Reflect.ownKeys(names).length === 0 ? all : AST.annotations(all, names)
+  }
+  const rules = rulesOf(check, isArray(from))
+  return rules.reduce<AST.AST>(
+    (ast, rule, i) => new AST.Refinement(ast, filterOf(check), i < rules.length - 1 ? rule : { ...rule, ...names }),
+    from
+  )
+}
+
+const isArray = (ast: AST.AST): boolean =>
+  ast._tag === "Refinement"
+    ? isArray(ast.from)
+    : ast._tag === "Transformation"
+    ? isArray(ast.to)
+    : ast._tag === "TupleType"
+
+const filters = new WeakMap<object, AST.Refinement["filter"]>()
+
+/** The codec compares filters by their identity. */
+const filterOf = ({ run }: Filter): AST.Refinement["filter"] => {
+  const filter = filters.get(run) ?? ((value) => Option.fromUndefinedOr(run(value as never, Source.unknown, {})))
+  filters.set(run, filter)
+  return filter
+}
+
+type Payload = Readonly<Record<string, unknown>>
+
+/** The annotations of the refinements that stand for a filter. */
+const rulesOf = ({ annotations = {} }: Filter, isList: boolean): ReadonlyArray<AST.Annotations> => {
+  const { id, payload } = annotations["representation"] as { id: string; payload: Payload | null } | undefined ?? {}
+  const bounds = annotations["arbitraryConstraint"] as Payload | undefined
+  if (bounds?.["order"] === BigDecimal.Order) return bounded("BigDecimal", bounds)
+  if (id === undefined) return [{ description: annotations["expected"] }]
+  const name = id.replace(/^effect\/schema\/is/, "")
+  const [, type] = /^(?:Greater|Less|Between)\w*?(BigInt|Date)$/.exec(name) ?? []
+  if (bounds !== undefined && (type !== undefined || /^(GreaterThan|LessThan|Between$)/.test(name))) {
+    return bounded(type ?? "", bounds)
+  }
+  const known = (isList ? ofLists[name] : undefined) ?? rules[name]
+  return [known?.(payload ?? {}) ?? { title: `${lowered(name)}(${payload === null ? "" : JSON.stringify(payload)})` }]
+}
+
+const lowered = (name: string): string => name.charAt(0).toLowerCase() + name.slice(1)
+
+const limits = (title: string, jsonSchema: object): AST.Annotations => ({ title, jsonSchema, schemaId: title })
+
+const matching = (title: string, pattern: string): AST.Annotations => ({ title, jsonSchema: { pattern } })
+
+/** Effect 3 keeps the parameters of a filter under such a key. */
+const parameters = (kind: string, ...values: ReadonlyArray<string>): AST.Annotations => ({
+  [Symbol.for(`effect/SchemaId/${kind}`)]: values
+})
+
+const pattern = (source: string, flags: string): AST.Annotations => ({
+  description: `a string matching the pattern ${source}`,
+  jsonSchema: { pattern: source },
+  ...parameters("Pattern", `/${source}/${flags}`)
+})
+
+/** The description is the name once a brand or an annotation has removed the identifier. */
+const uuid = {
+  ...pattern("^[0-9a-fA-F]{8}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{12}$", "i"),
+  identifier: "UUID",
+  description: "a Universally Unique Identifier"
+}
+
+const ulid = {
+  ...pattern("^[0-7][0-9A-HJKMNP-TV-Z]{25}$", "i"),
+  identifier: "ULID",
+  description: "a Universally Unique Lexicographically Sortable Identifier"
+}
+
+type Rules = Readonly<Record<string, (payload: Payload) => AST.Annotations | undefined>>
+
+const rules: Rules = {
+  Int: () => limits("int", { type: "integer" }),
+  Finite: () => ({ title: "finite" }),
+  MultipleOf: ({ divisor }) => limits(`multipleOf(${String(divisor)})`, { multipleOf: divisor }),
+  MinLength: ({ minLength }) => limits(`minLength(${String(minLength)})`, { minLength }),
+  MaxLength: ({ maxLength }) => limits(`maxLength(${String(maxLength)})`, { maxLength }),
+  BetweenLength: ({ maximum, minimum }) =>
+    limits(
+      minimum === maximum ? `length(${String(minimum)})` : `length({ min: ${String(minimum)}, max: ${String(maximum)})`,
+      { minLength: minimum, maxLength: maximum }
+    ),
+  Pattern: ({ flags, source }) => pattern(String(source), String(flags)),
+  UUID: ({ version }) => version === null ? uuid : undefined,
+  GUID: () => uuid,
+  ULID: () => ulid,
+  Trimmed: () => matching("trimmed", "^\\S[\\s\\S]*\\S$|^\\S$|^$"),
+  Lowercased: () => matching("lowercased", "^[^A-Z]*$"),
+  Uppercased: () => matching("uppercased", "^[^a-z]*$"),
+  Capitalized: () => matching("capitalized", "^[^a-z]?.*$"),
+  Uncapitalized: () => matching("uncapitalized", "^[^A-Z]?.*$"),
+  StartingWith: ({ startsWith: text }) => matching(`startsWith(${JSON.stringify(text)})`, `^${String(text)}`),
+  EndingWith: ({ endsWith: text }) => matching(`endsWith(${JSON.stringify(text)})`, `^.*${String(text)}$`),
+  Including: ({ includes: text }) => matching(`includes(${JSON.stringify(text)})`, `.*${String(text)}.*`)
+}
+
+const ofLists: Rules = {
+  MinLength: ({ minLength }) => limits(`minItems(${String(minLength)})`, { minItems: minLength }),
+  MaxLength: ({ maxLength }) => limits(`maxItems(${String(maxLength)})`, { maxItems: maxLength }),
+  BetweenLength: ({ maximum, minimum }) =>
+    limits(`itemsCount(${String(minimum)})`, { minItems: minimum, maxItems: maximum })
+}
+
+/** The bounds of a number, or of another `type`. Effect 3 needs two filters for a range that excludes a bound. */
+const bounded = (type: string, bounds: Payload): ReadonlyArray<AST.Annotations> => {
+  const { exclusiveMaximum, exclusiveMinimum, maximum, minimum } = bounds
+  if (minimum !== undefined && maximum !== undefined && !exclusiveMinimum && !exclusiveMaximum) {
+    return [bound(type, "Between", { minimum, maximum })]
+  }
+  const lower = exclusiveMinimum
+    ? bound(type, "GreaterThan", { exclusiveMinimum: minimum })
+    : bound(type, "GreaterThanOrEqualTo", { minimum })
+  const upper = exclusiveMaximum
+    ? bound(type, "LessThan", { exclusiveMaximum: maximum })
+    : bound(type, "LessThanOrEqualTo", { maximum })
+  return [...minimum === undefined ? [] : [lower], ...maximum === undefined ? [] : [upper]]
+}
+
+const bound = (type: string, kind: string, values: Payload): AST.Annotations => {
+  const texts = Object.values(values).map((value) =>
+    value instanceof Date ? value.toJSON() : BigDecimal.isBigDecimal(value) ? BigDecimal.format(value) : String(value)
+  )
+  const title = `${lowered(kind)}${type}(${texts.join(", ")})`
+  if (type === "") return limits(title, values)
+  if (type === "BigInt") return { title, ...parameters(`${kind}Bigint`, ...texts) }
+  const described = type === "Date" ? texts : texts.map((text) => `BigDecimal(${text})`)
+  return { title, ...(!kind.endsWith("EqualTo") && parameters(kind + type, ...described.toReversed())) }
+}

@@ -1,2 +1,0 @@
-export { runPromiseWith as runPromise } from "effect/Effect"
-export * from "../../../src/edition/effect/Runtime.js"

@@ -1,9 +1,0 @@
-import * as Logger from "effect/Logger"
-import * as References from "effect/References"
-
-export const logged = (lines: Array<string>) =>
-  Logger.layer([Logger.make(({ fiber, logLevel, message }) => {
-    const said = Array.isArray(message) ? message.join(" ") : String(message)
-    const { peer = "?", reason = "?" } = fiber.getRef(References.CurrentLogAnnotations)
-    lines.push(`${logLevel.toUpperCase()} ${peer} ${reason}: ${said}`)
-  })])

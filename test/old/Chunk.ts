@@ -1,0 +1,2 @@
+export { headUnsafe as unsafeHead } from "effect/Chunk"
+export * from "../../src/old/Chunk.js"

@@ -1,0 +1,2 @@
+export { makeUnsafe as unsafeMake } from "effect/Deferred"
+export * from "../../src/old/Deferred.js"

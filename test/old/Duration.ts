@@ -1,0 +1,2 @@
+export { divideUnsafe as unsafeDivide } from "effect/Duration"
+export * from "../../src/old/Duration.js"

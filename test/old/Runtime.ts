@@ -1,0 +1,2 @@
+export { runPromiseWith as runPromise } from "effect/Effect"
+export * from "../../src/old/Runtime.js"
