@@ -173,6 +173,14 @@ story("a view that writes is a crash, and a declared failure is not", function*(
   expect(yield* read("fail")).toEqual({ _tag: "Declared", failure: "closed" })
 }, { crashes: true })
 
+story("a view that reads its caller is a crash, so it never passes for the server's own code", function*({ host }) {
+  const Shop = puppet("Shop", { who: (self) => self.caller ?? "box office" })
+  const a = yield* host("a", [Shop])
+  const read = Effect.flatMap(makeFeeds({}), (feeds) => feeds.read({ type: Shop, id: "x" }, request("who")))
+  expect((yield* a.run(Effect.flip(Effect.scoped(read)))).detail).toMatch(/a view of Shop has read self.caller/)
+  expect(yield* a.run(call(Shop, "x", "who"))).toBe("box office")
+}, { crashes: true })
+
 story("a handler learns its caller, and each caller has keys of their own", function*({ host }) {
   let runs = 0
   const Shop = puppet("Shop", { who: (self) => `${self.caller} ${++runs}` })

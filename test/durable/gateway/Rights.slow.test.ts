@@ -21,7 +21,8 @@ const Room = DurableActor.make("Room", {
 }).on((self) => ({
   Post: (room, { text }) => (self.publish(text), { ...room, last: text }),
   Admit: (room, { members }) => ({ ...room, members }),
-  Members: (room) => Actor.reply(room.members, room),
+  // `authorize` asks as the server's own code, also when the gateway repeats its question as a view
+  Members: (room) => Actor.reply(self.caller === undefined ? room.members : [], room),
   Visit: (room) => Actor.reply(room.members, { ...room, visits: room.visits + 1 }),
   Last: (room) => Actor.reply(room.last, room)
 }))

@@ -95,7 +95,7 @@ export interface Self<in M, in Event, in Job> {
 /** The `self` that handlers get. */
 export type SelfWith<M, Event, Job, C> = Self<M, Event, Job> & {
   readonly collections: Collections<C>
-  /** The user who has sent this message through a gateway, or the `caller` of its call. Sends, reminders and views have none. */
+  /** The user who has sent this message through a gateway, or the `caller` of its call. Sends and reminders have none. It throws in a view. */
   readonly caller: string | undefined
   /**
    * Starts a transaction after the commit of this step. It takes effect at most once, and this actor then gets its outcome as a

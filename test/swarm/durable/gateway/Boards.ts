@@ -49,7 +49,6 @@ export class Boards {
       }
       const show = (view: Log, log: Log) => {
         this.stirs++
-        checkCaller([undefined])
         return Actor.reply(view, log)
       }
       const append = (log: Log, call: Call) => {

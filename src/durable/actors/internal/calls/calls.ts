@@ -27,7 +27,7 @@ import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
 import { awaitJoinedRows } from "./deliverWaiting.js"
 import { joinTell, mayOnlyRead } from "./openTransactions.js"
-import { Witness, witnessAsk } from "./Witness.js"
+import { ownCode, Witness, witnessAsk } from "./Witness.js"
 
 /** An actor, as a node reaches it. */
 export interface Target extends Callee {
@@ -136,7 +136,7 @@ export const checkOptions = (options: CallOptions | undefined, mode: Mode): void
     Object.keys(options).find((name) => name !== "key" && name !== "timeout" && name !== "caller")
   if (unknown !== undefined) throw new TypeError(`a call has the options key, timeout and caller, and no ${unknown}`)
   if (options?.caller !== undefined) {
-    if (typeof options.caller !== "string" || options.caller === "") {
+    if (typeof options.caller !== "string" || options.caller === ownCode && mode !== "view") {
       throw new TypeError("a caller is a non-empty string")
     }
     if (mode === "tell") throw new TypeError("a tell has no caller, which its dead letter would lose: use execute")
@@ -189,8 +189,9 @@ const witnessed = (
   caller: string | undefined
 ): (outcome: records.Outcome) => Effect.Effect<unknown, unknown> => {
   const witness = Option.getOrUndefined(Context.getOption(context, Witness))
+  const asker = mode === "ask" ? caller ?? ownCode : caller
   const onOutcome = witness !== undefined && (mode === "ask" || mode === "view")
-    ? witnessAsk(witness, target, message, caller, call(target, request, "view", { caller }))
+    ? witnessAsk(witness, target, message, asker, call(target, request, "view", { caller: asker }))
     : undefined
   return (outcome) => {
     onOutcome?.(outcome)

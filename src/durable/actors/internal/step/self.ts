@@ -4,6 +4,7 @@ import * as Data from "effect/Data"
 import * as Option from "effect/Option"
 import { contextHere } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
+import { ownCode } from "../calls/Witness.js"
 import type { Self } from "../Feature.js"
 import { assertListed } from "../partition/Environment.js"
 import { typeOf } from "../schemas/ActorType.js"
@@ -41,6 +42,17 @@ const send = (draft: Draft, to: Type<never>, id: string, message: Tagged): void 
   draft.footprint.check()
 }
 
+/** Undefined means the server's own code, so a view of the gateway must not get it. */
+const callerOf = ({ input: { call } }: Draft, type: string): string | undefined => {
+  if (call?.body.isView === true && call.body.caller === undefined) {
+    throw new Error(
+      `a view of ${type} has read self.caller, but all users share the answer of a view. Put the user's id into the ` +
+        "request and check it in authorize, or expose the request in messages instead of views"
+    )
+  }
+  return call?.body.caller === ownCode ? undefined : call?.body.caller
+}
+
 const currentDraft = Symbol("draft")
 
 /** Returns the draft of the running step, for a type of Synod that sends messages which it cannot decode. */
@@ -68,6 +80,6 @@ export const selfOf = (actor: Stepper, running: { readonly draft: Draft | undefi
   }
   for (const feature of features) Object.assign(self, feature.self?.(actor, current))
   // it is not enumerable, because a spread of `self` outside of a step must not throw
-  Object.defineProperty(self, "caller", { get: () => current().input.call?.body.caller, configurable: true })
+  Object.defineProperty(self, "caller", { get: () => callerOf(current(), type.name), configurable: true })
   return self as Self // the features have added the other members
 }
