@@ -94,6 +94,67 @@ story("a call that waits through an outage is not sent as the next user", functi
   }
 })
 
+for (const transport of ["socket", "HTTP"]) {
+  story(`after a sign-in or a sign-out, nothing runs as the former user (${transport})`, function*(stage) {
+    const callers = []
+    const authorize = ({ action, user }) => {
+      if (action === "call") callers.push(user.id)
+      return action === "call" || user.id === "ann"
+    }
+    const { page } = yield* begin(stage, { authorize, transport })
+    let user = "ann"
+    const client = yield* page({ token: () => user })
+    const watch = () => collect(client.watch(Tills, "x", new Sum()))
+    yield* add(client)
+    const first = yield* watch()
+
+    user = "bob"
+    yield* add(client)
+    yield* Effect.sleep(2_000)
+    expect([callers, first.at(-1)]).toMatchObject([["ann", "bob"], { reason: "Forbidden" }])
+
+    user = "ann"
+    const second = yield* watch()
+    yield* Effect.sleep(1_000)
+    expect(second).toEqual([2])
+
+    user = undefined
+    expect(yield* outcomeOf(add(client))).toBe("Unauthenticated")
+    yield* Effect.sleep(2_000)
+    expect(second).toMatchObject([2, { reason: "Unauthenticated" }])
+  })
+
+  story(`a new token of the same user disturbs no call and no watch (${transport})`, function*(stage) {
+    const { net, page } = yield* begin(stage, { authenticate: () => ({ id: "ann" }), transport })
+    let [version, isMinting] = [0, false]
+    const client = yield* page({ token: () => Effect.delay(Effect.succeed(`v${isMinting ? ++version : version}`), 3) })
+    const sums = yield* collect(client.watch(Tills, "x", new Sum()))
+    const slow = yield* Effect.fork(note(client, "1000"))
+    yield* Effect.sleep(100)
+    version++
+    expect([yield* add(client), yield* add(client), yield* Fiber.join(slow)]).toEqual([2, 3, undefined])
+    if (transport === "socket") expect(net.wires.length).toBe(2)
+
+    isMinting = true
+    expect((yield* together(range(5), () => add(client))).toSorted()).toEqual([4, 5, 6, 7, 8])
+    yield* Effect.sleep(5_000)
+    expect([sums.at(-1), sums.every(Number.isInteger)]).toEqual([8, true])
+  })
+}
+
+story("a call whose token fails at first is sent, but not as the next user", function*(stage) {
+  const { page } = yield* begin(stage)
+  const tokens = []
+  const client = yield* page({ token: () => tokens.shift() ?? Effect.succeed(user) })
+  let user = "ann"
+  yield* add(client)
+  tokens.push(Effect.fail("offline"), Effect.never)
+  expect(yield* add(client)).toBe(2)
+  tokens.push(Effect.fail("offline"))
+  user = "bob"
+  expect([yield* outcomeOf(add(client)), yield* add(client)]).toEqual(["Forbidden", 3])
+})
+
 story("a call that waits for the first connection is sent with a later token of its user", function*(stage) {
   const expired = new Set()
   const authenticate = ({ token }) => expired.has(token) ? undefined : { id: "ann" }

@@ -120,8 +120,8 @@ export class Attendance {
     if (typeof id !== "string") {
       return this.#show(new GatewayRefused({ reason: "Invalid", detail: `the id of ${type.name} must be a string` }))
     }
-    while (true) {
-      const setback = yield* Effect.flip(this.#attempt())
+    for (let connect = streams.firstSession;; connect = streams.session) {
+      const setback = yield* Effect.flip(this.#attempt(connect))
       if (isClosed()) return this.#show(errorFor(setback))
       const mayPass = isPassing(setback) || isUnauthenticated(setback) || isOtherRelease(setback)
       const isShown = ++this.#waits >= maxWaits || !mayPass
@@ -132,9 +132,9 @@ export class Attendance {
     }
   })
 
-  #attempt(): Effect.Effect<never, Setback> {
+  #attempt(connect: Effect.Effect<Session, Setback>): Effect.Effect<never, Setback> {
     const { sockets, streams } = this.dialers
-    return Effect.flatMap(streams.session, (session) => {
+    return Effect.flatMap(connect, (session) => {
       if (session.attend !== undefined) return this.#attend(streams, session)
       if (sockets === undefined) return Effect.fail(noSocket)
       return Effect.matchEffect(sockets.session, {

@@ -107,6 +107,11 @@ export class Bundles {
 
   close(setback: Setback): void {
     this.#setback = setback
+    this.endAll(setback)
+  }
+
+  /** Fails each subscription. */
+  endAll(setback: Setback): void {
     this.#all.forEach((bundle) => this.#end(bundle, setback))
     this.#waiting.forEach((inbox) => inbox.fail(setback))
   }

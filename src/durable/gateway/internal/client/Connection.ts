@@ -71,7 +71,7 @@ export class Connection implements Session {
       yield* Effect.forkIn(this.#run(yield* this.sockets.make(this.url)), this.sockets.scope)
       yield* this.#opened.await
       const welcome = yield* this.#ask("Hello", { token }, { version: protocolVersion })
-      if (isLimit(welcome)) this.sockets.retired.forEach((one) => one.#vacate())
+      if (isLimit(welcome)) this.sockets.retired.forEach((one) => one.vacate())
       if (welcome._tag !== "Welcome") return yield* Effect.fail(welcome as Setback) // a gateway has no other answer
       const mismatch = mismatchOf(protocolVersion, welcome.version)
       if (mismatch !== undefined) return yield* Effect.fail(mismatch)
@@ -132,8 +132,8 @@ export class Connection implements Session {
     const { report, retired } = this.sockets
     if (this.#streams > 0) retired.add(this)
     report("Disconnected")
-    if (this.#streams === 0) this.#vacate()
-    else if (retired.size > maxRetired) [...retired].reduce((a, b) => b.#streams < a.#streams ? b : a).#vacate()
+    if (this.#streams === 0) this.vacate()
+    else if (retired.size > maxRetired) [...retired].reduce((a, b) => b.#streams < a.#streams ? b : a).vacate()
   }
 
   get #streams(): number {
@@ -141,7 +141,7 @@ export class Connection implements Session {
   }
 
   /** Ends the streams, which continue on another socket. */
-  #vacate(): void {
+  vacate(): void {
     if (this.sockets.retired.delete(this)) this.sockets.report()
     for (const [id, one] of this.#requests) if (one instanceof Inbox) this.#abandon(id)
     if (this.#requests.size === 0) this.#end()

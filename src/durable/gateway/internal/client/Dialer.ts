@@ -7,6 +7,7 @@ import type { Stream } from "effect/Stream"
 import * as Requests from "../../../../edition/Requests.js"
 import * as Durations from "../../../../edition/time/Durations.js"
 import type { Payload } from "../rpc/group.js"
+import type { Credential, Credentials } from "./Credentials.js"
 import type { PresenceUpdate, Subscription, Update } from "./Inbox.js"
 import { closed, isFull, isOtherRelease, isUnauthenticated, late, lost, type Setback } from "./setbacks.js"
 import { bytesOf } from "./values.js"
@@ -41,17 +42,10 @@ export interface Session {
 
 export interface Gateways {
   readonly urls: ReadonlyArray<string>
-  readonly token: (refresh: boolean) => Effect.Effect<string | undefined, Setback>
+  readonly credentials: Credentials
   readonly scope: Scope
   readonly now: () => number
   readonly isClosed: () => boolean
-}
-
-/** A token, or its successor after a gateway has refused it. Any other new token may belong to another user. */
-export interface Credential {
-  token: string | undefined
-  /** What a gateway has said of it. */
-  user?: Effect.Effect<string, Setback> | undefined
 }
 
 /** Waits longer after each failure in a row, and at least as long as the gateway has asked. */
@@ -78,6 +72,9 @@ export const inTime = <A>(
   return Effect.flatten(Effect.raceFirst(Effect.exit(answer), Effect.exit(wait(timeout + tickMillis))))
 }
 
+export const tokenInTime = (credential: Effect.Effect<Credential, Setback>, duration: number) =>
+  Effect.timeoutFail(credential, { duration, onTimeout: () => lost("the token has not come in time") })
+
 /** All gateways may be full, so a client leaves at most one for that in this time. */
 const stayMillis = 10_000
 
@@ -88,11 +85,9 @@ export class Dialer {
   readonly #closed = Effect.unsafeMakeLatch()
   /** Waits until the client has closed. */
   readonly closed: Effect.Effect<void> = this.#closed.await
-  /** The user of the latest session. */
-  user: string | undefined
-  /** That of the latest attempt to open a session. */
-  credential: Credential | undefined
   #current: Session | undefined
+  /** The number of the credential with which the latest session has opened. */
+  #number = 0
   #url = ""
   #opening: Deferred.Deferred<Session, Setback> | undefined
   #attempts = 0
@@ -115,6 +110,31 @@ export class Dialer {
         Effect.uninterruptible(Effect.flatMap(Deferred.make<Session, Setback>(), (one) => this.#join(one)))
       )
   )
+
+  get credentials(): Credentials {
+    return this.gateways.credentials
+  }
+
+  /** Like `session`, but it has opened with this credential or a later one. An older session keeps its open requests. */
+  sessionFor(credential: Credential): Effect.Effect<Session, Setback> {
+    return Effect.flatMap(this.session, (session) => {
+      if (session === this.#current && this.#number >= credential.number) return Effect.succeed(session)
+      session.retire()
+      return this.sessionFor(credential)
+    })
+  }
+
+  /** The first session of a stream, which must not be that of a user who has signed out. */
+  readonly firstSession: Effect.Effect<Session, Setback> = Effect.suspend(() =>
+    this.credentials.canChange && this.#current?.isOpen()
+      ? Effect.flatMap(tokenInTime(this.credentials.ask(), 5_000), (credential) => this.sessionFor(credential))
+      : this.session
+  )
+
+  /** Leaves the current session, unless it is that of this user. */
+  keepOnly(user: string | undefined): void {
+    if (this.#current?.user !== user) this.#current?.retire()
+  }
 
   /** Leaves a session if another gateway or a fresh token could avoid its setback. */
   learn(session: Session, setback: Setback): void {
@@ -178,7 +198,6 @@ export class Dialer {
       Effect.flatMap((exit) => {
         this.#opening = undefined
         this.#current = exit._tag === "Success" ? exit.value : undefined
-        this.user = this.#current?.user ?? this.user
         this.#failures = this.#current ? 0 : this.#failures + 1
         this.report(this.#current ? "Connected" : "Disconnected")
         return Deferred.done(opening, exit)
@@ -194,16 +213,35 @@ export class Dialer {
     const refresh = this.#needsFreshToken
     this.#needsFreshToken = false
     this.#url = url
-    const open = (isFresh: boolean) =>
-      Effect.flatMap(this.gateways.token(isFresh), (token) => {
-        if (this.credential === undefined || !isFresh && token !== this.credential.token) this.credential = { token }
-        this.credential.token = token
-        return this.open(url, token)
-      })
+    const { credentials } = this
+    let credential = credentials.latest
+    const open = Effect.suspend(() => {
+      credential = credentials.latest
+      return this.open(url, credential.token)
+    })
     // `authenticate` may throw for an old token
     const isStale = (one: Setback) => isUnauthenticated(one) || one._tag === "Refused" && this.#failures % 8 === 0
+    const attempts = Effect.suspend(() => credentials.ask(refresh)).pipe(
+      Effect.zipRight(open),
+      Effect.catchAll((one) =>
+        !refresh && isStale(one) ? Effect.zipRight(credentials.renew(credential), open) : Effect.fail(one)
+      ),
+      Effect.matchEffect({
+        onSuccess: (session) => {
+          this.#number = credential.number
+          credentials.judge(credential, session.user)
+          // another dialer has met the next user meanwhile
+          if (credentials.latest.user !== undefined && credentials.user !== session.user) session.retire()
+          return Effect.succeed(session)
+        },
+        onFailure: (setback) => {
+          if (isUnauthenticated(setback)) credentials.judge(credential, undefined)
+          return Effect.fail(setback)
+        }
+      })
+    )
     return Effect.flatten(Effect.timeoutFail(
-      Effect.exit(Effect.catchAll(open(refresh), (one) => !refresh && isStale(one) ? open(true) : Effect.fail(one))),
+      Effect.exit(attempts),
       { duration, onTimeout: () => lost(`the token or the answer of ${url} has not come in time`) }
     ))
   }

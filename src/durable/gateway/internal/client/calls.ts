@@ -2,15 +2,15 @@
  * Repeats a call under one key, and as one user, until it has an outcome. Once an attempt may have arrived without an
  * answer, the call is in doubt. Only a stored outcome settles that: the attempt could still run after any refusal.
  *
- * A call belongs to the user that its client had when it was made. Before the first session, that is the user of the token
- * with which the client has first tried to connect for the call.
+ * A call belongs to the user of the token that its client had when the call was made.
  */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Clocks from "../../../../edition/Clocks.js"
 import * as Durations from "../../../../edition/time/Durations.js"
 import type { Payload } from "../rpc/group.js"
-import { backOff, type Credential, type Dialer, type Session } from "./Dialer.js"
+import type { Credential } from "./Credentials.js"
+import { backOff, type Dialer, type Session, tokenInTime } from "./Dialer.js"
 import { isFirst, type Lanes, mayLeave, predecessorOf, type Turn, waitUntil, wakeOthers } from "./Lanes.js"
 import {
   closed,
@@ -32,8 +32,6 @@ interface Call {
   readonly request: Omit<Payload<"Call">, "age" | "user" | "timeout" | "order">
   /** True if the client has drawn the key, so that an answer cannot be that of an earlier call. */
   readonly isNewKey: boolean
-  /** Undefined until the client has had a session. */
-  readonly user: string | undefined
   readonly timeout: number
   readonly declared: (json: string) => unknown
   /** The first attempt waits for this. */
@@ -51,7 +49,7 @@ const crowded: Setback = {
 const otherUser: Setback = {
   _tag: "GatewayRefused",
   reason: "Forbidden",
-  detail: "the call belongs to an earlier user of this client. Create a new client when the user changes"
+  detail: "the call was made before the user of this client changed. Make it again if the present user wants it"
 }
 const overtaken = lost("the answer was lost, and the view may now show later calls of this client")
 
@@ -69,6 +67,10 @@ class Attempts {
   readonly #elapsed: () => number
   readonly #age: () => number
   readonly #turn: Turn
+  /** The user whom the client knew when the call was made. */
+  readonly #knownUser: string | undefined
+  /** The answer to the question for the token, which is put when the call is made. */
+  readonly #asked: Effect.Effect<Credential, Setback>
   #user: string | undefined
   #credential: Credential | undefined
   /** The attempts that may have run. */
@@ -87,7 +89,10 @@ class Attempts {
     clock: Clock.Clock
   ) {
     const { id, key, type } = given.request
-    this.#user = given.user
+    const { credentials } = dialer
+    this.#knownUser = credentials.user
+    this.#asked = credentials.ask()
+    if (!credentials.canChange) this.#user = credentials.user
     this.#elapsed = Durations.stopwatch(clock)
     this.#age = ageOn(clock)
     this.#turn = lanes.enter(type, id, key === undefined)
@@ -98,7 +103,7 @@ class Attempts {
   run(): Effect.Effect<string, unknown> {
     const { ready, timeout } = this.given
     if (this.#turn.lane.length > maxQueued) return this.#recover(0, crowded, false)
-    const start = this.#user === undefined ? Effect.zipRight(this.#bind(), ready) : ready
+    const start = this.#user === undefined ? Effect.zipRight(this.#learnToken(this.#asked, 0), ready) : ready
     const end = Effect.map(Effect.timeoutOption(this.dialer.closed, timeout), ({ _tag }) =>
       Effect.suspend(() => {
         if (_tag === "Some") this.#last = closed
@@ -133,28 +138,47 @@ class Attempts {
     )
   }
 
-  /** Waits until a gateway has named the user of the call. */
-  #bind(): Effect.Effect<void, unknown> {
-    const { dialer } = this
-    const user = Effect.flatMap(dialer.session, (session) => {
-      const credential = this.#credential ??= dialer.credential!
-      return credential === dialer.credential ? Effect.succeed(session.user) : dialer.userOf(credential)
+  /** A token that comes only after a failure may be that of the next user, so it must be that of the known one. */
+  #learnToken(asked: Effect.Effect<Credential, Setback>, failures: number): Effect.Effect<void, unknown> {
+    return Effect.matchEffect(tokenInTime(asked, failures > 0 ? 15_000 : 5_000), {
+      onSuccess: (credential) => {
+        this.#credential = credential
+        return Effect.flatMap(this.#bind(credential), () => {
+          const mayBeNextUser = failures > 0 && this.#user !== (this.#knownUser ?? this.#user)
+          return mayBeNextUser ? Effect.asVoid(this.#recover(0, otherUser, false)) : Effect.void
+        })
+      },
+      onFailure: (setback) => {
+        this.#last = setback
+        return Effect.flatMap(backOff(failures), () => this.#learnToken(this.dialer.credentials.ask(), failures + 1))
+      }
     })
+  }
+
+  /** Waits until a gateway has named the user of the call. */
+  #bind(credential: Credential): Effect.Effect<void, unknown> {
+    const { dialer } = this
+    const user = Effect.suspend(() =>
+      credential.user ??
+        Effect.flatMap(dialer.sessionFor(credential), () => credential.user ?? dialer.userOf(credential))
+    )
     return Effect.matchEffect(user, {
       onSuccess: (id) =>
         Effect.sync(() => {
           this.#user = id
         }),
       onFailure: (setback) => {
-        this.#credential ??= dialer.credential
         this.#last = setback
-        return isPassing(setback) ? Effect.zipRight(backOff(0, setback), this.#bind()) : this.#giveUp("Stopped")
+        return isPassing(setback)
+          ? Effect.zipRight(backOff(0, setback), this.#bind(credential))
+          : this.#giveUp("Stopped")
       }
     })
   }
 
   #attempt(failures: number): Effect.Effect<string, unknown> {
-    return Effect.matchEffect(Effect.zipRight(waitUntil(this.#turn, mayLeave), this.dialer.session), {
+    const connect = this.#credential === undefined ? this.dialer.session : this.dialer.sessionFor(this.#credential)
+    return Effect.matchEffect(Effect.zipRight(waitUntil(this.#turn, mayLeave), connect), {
       // the dialer has its own pauses
       onFailure: (setback) => this.#recover(0, setback, isPassing(setback)),
       onSuccess: (session) =>

@@ -19,6 +19,7 @@ import { Bundles } from "./Bundles.js"
 import { call } from "./calls.js"
 import { Cell } from "./Cell.js"
 import { Connection, type Sockets } from "./Connection.js"
+import { Credentials } from "./Credentials.js"
 import { Dialer, type Gateways } from "./Dialer.js"
 import { likeSocket, withFallback } from "./fallback.js"
 import { exchangeOf, type Http, overFetch } from "./http.js"
@@ -26,7 +27,7 @@ import { HttpSession } from "./HttpSession.js"
 import { Lanes } from "./Lanes.js"
 import { NewReaders } from "./NewReaders.js"
 import { presenceOf } from "./presence.js"
-import { closed, lost } from "./setbacks.js"
+import { closed, lost, type Setback } from "./setbacks.js"
 import { events, type Retries, type Snapshot, snapshots, watch } from "./streams.js"
 import type { ActorClient, CallOptions, Options, Status } from "./types.js"
 import { checkOptions, encode, notExposed, orFail } from "./values.js"
@@ -68,7 +69,14 @@ const makeDialers = (options: Options, world: World, status: Cell<Status>) =>
     const socket = isReal ? Class && ((url: string) => webSocket(Class, url)) : world.socket
     const [scope, now] = [yield* Effect.scope, yield* Durations.makeStopwatch]
     let isClosed = false
-    const gateways: Gateways = { urls, token: tokenOf(options), scope, now, isClosed: () => isClosed }
+    // the streams of the former user begin again, as the next one
+    const onOtherUser = (user: string | undefined): void => {
+      for (const dialer of [streams, calls, sockets]) dialer?.keepOnly(user)
+      for (const socket of [...retired, ...ofPresence.retired]) if (socket.user !== user) socket.vacate()
+      bundles.endAll(lost("the user has changed"))
+    }
+    const credentials = new Credentials(tokenOf(options), typeof options.token === "function", onOtherUser)
+    const gateways: Gateways = { urls, credentials, scope, now, isClosed: () => isClosed }
     const retired = new Set<Connection>()
     let newest: Status = "Idle"
     const report = (next = newest) => {
@@ -120,7 +128,6 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
           const json = call(calls, lanes, {
             request: isView ? request : { ...request, isTell, key: own.key ?? newKey() },
             isNewKey: !isView && own.key === undefined,
-            user: calls.user ?? streams.user,
             timeout,
             declared,
             ready: isView ? Effect.void : newReaders.wait(type.name, id, timeout, streams)
@@ -182,13 +189,24 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
 const randomKey = (): string =>
   Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join("-")
 
-/** A function that fails is called again later, because its own server may be out of reach too. */
-const tokenOf = ({ token }: Options): Gateways["token"] => (refresh) =>
-  Effect.suspend((): Effect.Effect<unknown, unknown> => {
+/** Calls the function at once. The Effect waits for its result. */
+const resultOf = ({ token }: Options, refresh: boolean): Effect.Effect<unknown, unknown> => {
+  try {
     const result = typeof token === "function" ? token({ refresh }) : token
     if (Effect.isEffect(result)) return result as Effect.Effect<unknown, unknown> // it needs no service
-    return isPromiseLike(result) ? Effect.promise(() => result) : Effect.succeed(result)
-  }).pipe(Effect.matchCauseEffect({
+    if (!isPromiseLike(result)) return Effect.succeed(result)
+
+    const promise = Promise.resolve(result)
+    promise.catch(() => {}) // a call may end before it waits for its token
+    return Effect.promise(() => promise)
+  } catch (error) {
+    return Effect.fail(error)
+  }
+}
+
+/** A function that fails is called again later, because its own server may be out of reach too. */
+const tokenOf = (options: Options) => (refresh: boolean): Effect.Effect<string | undefined, Setback> =>
+  resultOf(options, refresh).pipe(Effect.matchCauseEffect({
     onFailure: (cause) => Effect.fail(lost(`the function token has failed: ${String(Cause.squash(cause))}`)),
     onSuccess: (text) =>
       typeof text === "string" || text === undefined || text === null

@@ -145,6 +145,7 @@ const follow = <A>(dialer: Dialer, reader: Reader<A>): Stream.Stream<A, unknown>
   const retries = reader.retries ?? { failures: 0 }
   let [otherReleases, unsupported, waits] = [0, 0, 0]
   let isNew = true
+  let hasSubscribed = false
   const mayWait = (setback: Setback, isConnected = false) =>
     isPassing(setback) && !((isNew || isConnected || isLimit(setback)) && ++waits === retries.maxWaits)
   const fail = (setback: Setback) => Effect.fail(errorOf(setback, reader.declared))
@@ -170,11 +171,14 @@ const follow = <A>(dialer: Dialer, reader: Reader<A>): Stream.Stream<A, unknown>
       Stream.mapConcat((values) => values ?? [])
     )
   const connect: Effect.Effect<Session, unknown> = Effect.catchAll(
-    dialer.session,
+    Effect.suspend(() => hasSubscribed ? dialer.session : dialer.firstSession),
     (setback) => mayWait(setback) ? Effect.zipRight(dialer.pause(0, setback), connect) : fail(setback)
   )
   return Callers.returningStream(Stream.flatMap(
     Stream.repeatEffect(Effect.zip(connect, Durations.makeStopwatch)),
-    ([session, elapsed]) => subscribe(session, elapsed)
+    ([session, elapsed]) => {
+      hasSubscribed = true
+      return subscribe(session, elapsed)
+    }
   ))
 }

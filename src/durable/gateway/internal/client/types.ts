@@ -25,7 +25,7 @@ type Token = string | null | undefined
 export interface Options {
   /** Where the gateway is mounted. In a page it may be relative. Several are tried in turn. */
   readonly url: string | ReadonlyArray<string>
-  /** A function runs for each connection. `refresh` says that a gateway has refused its last result. */
+  /** A function runs for each call, stream and connection, so let it cache. `refresh` says that a gateway has refused its last result. */
   readonly token?:
     | Token
     | ((options: { readonly refresh: boolean }) => Token | PromiseLike<Token> | Effect.Effect<Token, unknown>)
