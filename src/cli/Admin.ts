@@ -5,8 +5,9 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import { parseNames } from "../cluster/input/peers.js"
 import { settingOf } from "../cluster/input/settings.js"
-import type { BadInput, CheckFailed, Undecided } from "./Errors.js"
+import { BadInput, type CheckFailed, type Undecided } from "./Errors.js"
 import * as Backups from "./internal/actors/backup.js"
 import * as Members from "./internal/actors/members.js"
 import * as Reads from "./internal/actors/reads.js"
@@ -139,7 +140,7 @@ const ofServer = {
       Effect.flatMap(
         Effect.all({
           node: settingOf("text", "--id", given.id),
-          nodes: Effect.map(settingOf("list", "--peers", given.peers), namesIn),
+          nodes: Effect.flatMap(settingOf("list", "--peers", given.peers), namesIn),
           cluster: settingOf("text", "--cluster", given.cluster),
           data: settingOf("folder", "--data", given.data)
         }),
@@ -173,7 +174,10 @@ const actions = {
 }
 
 /** The members in `--peers`, as `synod node` takes them, or their names alone. */
-const namesIn = (peers: string): ReadonlyArray<string> => peers.split(",").map((one) => one.split("=")[0]!)
+const namesIn = (peers: string): Effect.Effect<ReadonlyArray<string>, BadInput> => {
+  const names = parseNames("--peers", peers)
+  return typeof names === "string" ? Effect.fail(new BadInput({ message: names })) : Effect.succeed(names)
+}
 
 /**
  * The command for the given words, and the help of the actions.

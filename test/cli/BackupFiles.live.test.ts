@@ -27,6 +27,33 @@ const verify = (file: string) => call(["admin", "verify", file, "--json"])
 const ofMember = ["--id", "a", "--peers", "a", "--cluster", "second"]
 
 describe("a backup", { concurrent: false }, () => {
+  it("is restored for all members of --peers, or not at all", async () => {
+    const { root } = released()
+    const restore = (peers: string, data = join(folder(), "new")) =>
+      call([
+        "admin",
+        "restore",
+        join(root, "node.backup"),
+        "--id",
+        "a",
+        "--cluster",
+        "second",
+        "--data",
+        data,
+        "--peers",
+        peers,
+        "--json"
+      ])
+    for (const peers of ["a=h:1 b=h:2 c=h:3", "a=h:1;b=h:2", "a=h:1,b=h:2 c=h:3", "a,b c", "a,b;c", "a=h:1,b=h:1"]) {
+      const data = join(root, "refused")
+      expect(await restore(peers, data)).toMatchObject({ status: 2, stderr: expect.stringContaining("--peers") })
+      expect(fs.existsSync(data)).toBe(false)
+    }
+    for (const peers of ["a=h:1,b=h:2,c=h:3", "a=h:1, b=h:2\nc=h:3", "a, b, c"]) {
+      expect(JSON.parse((await restore(peers)).stdout).nodes).toEqual(["a", "b", "c"])
+    }
+  })
+
   it("is the same whether it is plain, compressed or piped", async () => {
     const { archive, ofServer, root, write } = released()
     const { sha256 } = JSON.parse((await verify(write("plain", archive))).stdout)

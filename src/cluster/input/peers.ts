@@ -15,7 +15,7 @@ const maxMembers = 31
 export const parsePeers = (origin: string, given: string | { readonly [node: string]: string }): Peers | string => {
   const peers = new Map<string, Address>()
   const holders = new Map<string, string>()
-  for (const [id, text] of typeof given === "string" ? given.split(",").map(pair) : Object.entries(given)) {
+  for (const [id, text] of typeof given === "string" ? entriesIn(given).map(pair) : Object.entries(given)) {
     if (isBlank(id + text)) return `${origin} has an empty entry: remove the comma that has no member beside it`
     const address = parseAddress(text)
     if (!isNodeId(id) || address === undefined || address.port === 0) {
@@ -31,6 +31,36 @@ export const parsePeers = (origin: string, given: string | { readonly [node: str
     ? `${origin} names ${peers.size} members, and at most ${maxMembers} make a cluster`
     : Object.fromEntries(peers)
 }
+
+/** Returns the ids of the members, from what `parsePeers` takes or from their names alone. */
+export const parseNames = (
+  origin: string,
+  given: string | ReadonlyArray<string> | { readonly [node: string]: string }
+): ReadonlyArray<string> | string => {
+  if (isList(given)) return checkNames(origin, given)
+  if (typeof given !== "string" || given.includes("=")) {
+    const peers = parsePeers(origin, given)
+    return typeof peers === "string" ? peers : Object.keys(peers)
+  }
+
+  // without addresses, nothing tells two names from one that has a blank
+  const names = entriesIn(given)
+  const joined = names.find((name) => /[\s;]/.test(name))
+  return joined === undefined
+    ? checkNames(origin, names)
+    : `${origin} takes commas between its members, got ${JSON.stringify(joined)}. If that is one name, write each ` +
+      "member as id=host:port"
+}
+
+export const isList = (given: unknown): given is ReadonlyArray<string> => Array.isArray(given)
+
+const checkNames = (origin: string, names: ReadonlyArray<string>): ReadonlyArray<string> | string =>
+  names.every(isNodeId) && new Set(names).size === names.length
+    ? names
+    : `${origin} takes different names of 1 to 255 printable characters, got ${JSON.stringify(names.join())}`
+
+/** A long list in YAML has spaces and line breaks. They would become a part of a name. */
+const entriesIn = (list: string): ReadonlyArray<string> => list.split(",").map((entry) => entry.trim())
 
 const pair = (text: string): readonly [string, string] => {
   const equals = text.indexOf("=")

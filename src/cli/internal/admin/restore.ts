@@ -9,7 +9,6 @@ import { join } from "node:path"
 import { printedOptions } from "../../../cluster/input/printedCommand.js"
 import { reasonOf } from "../../../cluster/input/systemErrors.js"
 import { openBackup } from "../../../cluster/internal/backup/open.js"
-import { isNodeId } from "../../../core/NodeId.js"
 import { checkCluster } from "../../../server/config.js"
 import type { Bootstrap } from "../../../services/key-value/internal/bootstrap.js"
 import { bootstrapStore } from "../../../services/key-value/internal/bootstrap.js"
@@ -33,9 +32,6 @@ export const restore = (file: string, options: Options): Effect.Effect<void, Bad
   Effect.gen(function*() {
     const { cluster, data, json, node, nodes } = options
     const refuse = (message: string) => new BadInput({ message })
-    const wrong = [...nodes, node].find((id) => !isNodeId(id))
-    if (wrong !== undefined) yield* refuse(`a member has 1 to 255 printable characters, got ${JSON.stringify(wrong)}`)
-    if (new Set(nodes).size < nodes.length) yield* refuse("--peers names a member twice")
     if (!nodes.includes(node)) yield* refuse(`--peers does not name ${JSON.stringify(node)}, which --id names`)
     yield* checkCluster(cluster)
     const pieces = yield* Effect.mapError(openBackup(file, "server", "repeatedly"), badInputOf(file))

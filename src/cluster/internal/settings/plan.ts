@@ -8,7 +8,7 @@ import { isNodeId } from "../../../core/NodeId.js"
 import type { Address } from "../../../network/Network.js"
 import type { Authentication } from "../../../services/consensus/Pbft.js"
 import { formatAddress, isLoopback, parseAddress } from "../../input/address.js"
-import { isBlank, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
+import { isBlank, isList, parseNames, parsePeers, type Peers, type PemFiles, pemFilesOf } from "../../input/peers.js"
 import { allowsCreation, type Ban, createForms, isCreateSetting } from "./ban.js"
 import { defaultFolder } from "./project.js"
 import {
@@ -263,16 +263,11 @@ const folderOf = ({ texts }: Given): string => texts.data ?? defaultFolder()
 
 const single = (given: Given, id: string): Role => ({ id, store: { _tag: "Single", data: folderOf(given) } })
 
-const isList = (peers: Settings["peers"]): peers is ReadonlyArray<string> => Array.isArray(peers)
-
 const peersOf = (given: Given): Peers | undefined => {
   const peers = given.options.peers ?? given.texts.peers ?? ""
   if (isList(peers)) return given.refuse("the option peers needs addresses on TCP: { a: \"host:port\" }")
-  return given.parsed(parsePeers(given.name("peers"), typeof peers === "string" ? tight(peers) : peers))
+  return given.parsed(parsePeers(given.name("peers"), peers))
 }
-
-/** A long list in YAML has spaces and line breaks. They would become a part of a name. */
-const tight = (list: string): string => list.split(",").map((entry) => entry.trim()).join()
 
 const member = (
   given: Given,
@@ -289,21 +284,8 @@ const member = (
 }
 
 /** Returns the names in `peers`, which may have addresses too. */
-const namesOf = (given: Given): ReadonlyArray<string> => {
-  const peers = given.options.peers ?? given.texts.peers ?? ""
-  const names = isList(peers)
-    ? peers
-    : typeof peers === "string" && !peers.includes("=")
-    ? tight(peers).split(",")
-    : undefined
-  if (names === undefined) return Object.keys(peersOf(given) ?? {})
-  if (!names.every(isNodeId) || new Set(names).size < names.length) {
-    given.refuse(
-      `${given.name("peers")} takes different names of 1 to 255 printable characters, got ${JSON.stringify(peers)}`
-    )
-  }
-  return names
-}
+const namesOf = (given: Given): ReadonlyArray<string> =>
+  given.parsed(parseNames(given.name("peers"), given.options.peers ?? given.texts.peers ?? "")) ?? []
 
 /** These settings would promise a protection or an address that another network does not have. */
 const ofTcp = ["listen", "advertise", "memberCertFile", "memberKeyFile", "memberCaFile"] as const
