@@ -1,12 +1,13 @@
 /** A new store is never an accident. The count of an actor shows which store a node has opened. */
 import { Effect, Layer, ManagedRuntime } from "effect"
 import { execFileSync } from "node:child_process"
-import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { chmodSync, cpSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { homedir, tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import process from "node:process"
 import { ClusterNode, KeyValue } from "synod/cluster"
 import { ActorNode, DurableActors } from "synod/durable"
+import { isOtherFolder } from "synod/durable/actors/internal/actor-node/folderSigns"
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest"
 import { addresses, folder } from "./live.js"
 import { add, Counter } from "./support.js"
@@ -167,11 +168,36 @@ describe("a new store", () => {
   })
 })
 
+const isPaused = async (data: string) => {
+  const resume = Effect.zipRight(add(), DurableActors.resume("store"))
+  return (await withVariables({}, Effect.provide(resume, ActorNode.layer([Counter], { data, partitions: 2 })))).result
+}
+
+it("an archive that is unpacked into the former folder begins paused, and a plain restart does not", async () => {
+  const journal = join("data", "journal-actor-store")
+  await isPaused("data")
+  for (const name of readdirSync(journal)) chmodSync(join(journal, name), 0o770) // as a volume of Kubernetes gets at each mount
+  expect([await isPaused("data"), await isPaused("data")]).toEqual([false, false])
+
+  cpSync("data", "archive", { recursive: true, preserveTimestamps: true })
+  for (const name of readdirSync(journal)) rmSync(join(journal, name), { recursive: true })
+  cpSync("archive", "data", { recursive: true, preserveTimestamps: true })
+  expect([await isPaused("data"), await isPaused("data")]).toEqual([true, false])
+})
+
+it.each([
+  ["a reused inode with another birth", true, "7/100/201/201", true],
+  ["another inode with the same births", true, "8/200/201/201", false],
+  ["a note without a mark", true, "7/200", false],
+  ["a note without a mark, of a reused inode", true, "7/100", true],
+  ["a note from a system without births", true, "7/0/0/201", false],
+  ["a time of change in place of a birth", false, "7/100/101/201", false],
+  ["another inode and another time of change", false, "8/100/101/201", true]
+])("a copy is told from its source by %s", (_, hasRealBirths, former, isCopy) => {
+  expect(isOtherFolder({ hasRealBirths, parts: ["7", "200", "201", "201"] }, former.split("/"))).toBe(isCopy)
+})
+
 it("a copied folder begins paused, and a renamed one does not", async () => {
-  const isPaused = async (data: string) => {
-    const resume = Effect.zipRight(add(), DurableActors.resume("store"))
-    return (await withVariables({}, Effect.provide(resume, ActorNode.layer([Counter], { data, partitions: 2 })))).result
-  }
   expect(await isPaused("first")).toBe(false)
   cpSync("first", "copy", { recursive: true, preserveTimestamps: true })
   renameSync("first", "renamed")

@@ -1,14 +1,12 @@
 /**
  * Pauses a store whose folders are copies, because its source may run the same waiting work.
  *
- * For each member, a note of the store has the inode and the time of birth of its journal's folder. A rename keeps both, and a
- * copy changes both. Some file systems keep only one of them stable.
+ * For each member, a note of the store has the signs of its journal's folder, which a rename keeps and a copy changes.
  *
  * One member with another folder may only have moved to another disk. So it notes its doubt, and takes no partition until a
  * majority is in doubt, which pauses the store, or until it sees a heartbeat, which only a member without a doubt has.
  */
 import * as Effect from "effect/Effect"
-import { statSync } from "node:fs"
 import { join } from "node:path"
 import type { Plan } from "../../../../cluster/internal/settings/plan.js"
 import { actorMachine, describeFolder } from "../../../../cluster/internal/storeFolder.js"
@@ -21,6 +19,7 @@ import { hashed, pausedStore, pauseKey } from "../rows/rowKeys.js"
 import { identityIn, markCopied, note } from "../stores/lineage.js"
 import { replicasOf } from "../stores/replicas.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
+import { isOtherFolder, signsOf } from "./folderSigns.js"
 import { checkedFirst } from "./unusedStore.js"
 
 const prefix = "#folder/"
@@ -39,11 +38,10 @@ const beatsIn = (view: View<Uint8Array>) => hostsIn(view).map(({ beat, id }) => 
 /** Returns the store with the check. */
 export const guardCopy = ({ hasNoFolder, id, isRestoring, store: place }: Plan, store: ActorStoreService) => {
   if (place._tag === "Postgres" || hasNoFolder === true || isRestoring === true) return store
-  const { birthtimeMs, ino } = statSync(join(place.data, `journal-${actorMachine}`))
-  const own = [String(ino), String(Math.floor(birthtimeMs))]
-  const key = prefixOf(id) + own.join("/")
+  const own = signsOf(join(place.data, `journal-${actorMachine}`))
+  const key = prefixOf(id) + own.parts.join("/")
   const isOfAnotherFolder = (former: string): boolean =>
-    former !== doubtOf(id) && former.slice(prefixOf(id).length).split("/").every((part, i) => part !== own[i])
+    former !== doubtOf(id) && isOtherFolder(own, former.slice(prefixOf(id).length).split("/"))
 
   /** Replaces the notes that begin with `start` by that of this folder. */
   const accept = (view: View<Uint8Array>, start: string) => {
