@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process"
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { root } from "./package/manifest.mjs"
+import { root, sourceOf } from "./package/manifest.mjs"
 import { fixtures, pack } from "./released/fixtures.mjs"
 
 const commit = process.argv[2]
@@ -32,7 +32,13 @@ await build({
     resolveDir: source
   },
   outfile: writer,
-  alias: { synod: join(source, "src") },
+  plugins: [{
+    name: "synod",
+    setup: ({ onResolve }) =>
+      onResolve({ filter: /^synod\// }, ({ path }) => ({
+        path: join(source, "src", `${sourceOf(path.slice("synod/".length))}.ts`)
+      }))
+  }],
   bundle: true,
   platform: "node",
   format: "esm",

@@ -1,5 +1,6 @@
-// Writes test/released/5a818f3/tasks.json.br: the store of a host of 0.8.0 that was killed while tasks were in each state.
-// usage: node scripts/release-tasks.mjs FOLDER    which has a build of the commit 5a818f3
+// Writes test/released/b86f029/tasks.json.br: the store of a host of 0.9.0 that was killed while tasks were in each state.
+// The store of 0.8.0 also has a full shard: 520 tasks with serial keys, which have failed once or wait for room.
+// usage: node scripts/release-tasks.mjs FOLDER    a checkout of the commit b86f029 in which tests have run
 import { createRequire } from "node:module"
 import { join, resolve } from "node:path"
 import process from "node:process"
@@ -8,22 +9,21 @@ import { hooks } from "../test/released/frozenTasks.mjs"
 import { pack } from "./released/fixtures.mjs"
 
 const folder = resolve(process.argv[2])
-const load = (name) => import(pathToFileURL(join(folder, "dist", "modules", `${name}.js`)).href)
+const load = (name) => import(pathToFileURL(join(folder, "build", "src", `${name}.js`)).href)
 const effectFolder = join(createRequire(join(folder, "package.json")).resolve("effect/package.json"), "..")
 const effect = await import(pathToFileURL(join(effectFolder, "dist", "esm", "index.js")).href)
 const synod = await load("index")
 const Deterministic = await load("lab/testing/Deterministic")
 const Nodes = await load("lab/testing/Nodes")
-const { makeMemory } = await load("durable/internal/stores/memory")
-const { allRows } = await load("durable/internal/runtime/Reads")
-const { shardOf } = await load("durable/internal/tasks/names")
+const { makeMemory } = await load("durable/actors/internal/stores/memory")
+const { allRows } = await load("durable/actors/internal/runtime/Reads")
 const { ownedTables, sharedTables } = await load("protocols/durable-actors/Rows")
 
 const { Clock, Effect, Layer, Stream } = effect
 const { ActorStore, DurableActors, Network, Task } = synod
 
-/** The number of jobs at which a shard of 0.8.0 is full. */
-const maxJobs = 512
+// a dead letter keeps its stack, which would name the folders of this machine
+Error.stackTraceLimit = 0
 
 const attempts = []
 const work = (text, { key }, note) =>
@@ -35,11 +35,9 @@ const work = (text, { key }, note) =>
 const { Hook, layer, Once } = hooks({ ...effect, ...synod }, work)
 
 const add = (text, options = {}, kind = Hook) => Task.add(kind, { text }, options)
-const keysOf = (isInFullShard) =>
-  Array.from({ length: 40 * maxJobs }, (_, i) => `k${i}`).filter((key) => (shardOf(key) === "0") === isInFullShard)
 
 const fill = Effect.gen(function*() {
-  const [serial, keyed, retried, running] = keysOf(false)
+  const [serial, keyed, retried, running] = ["k0", "k1", "k2", "k3"]
   yield* add("dead letter 1", { serialKey: retried })
   yield* add("dead letter 2", { serialKey: retried })
   yield* Effect.sleep("41 minutes")
@@ -62,7 +60,6 @@ const fill = Effect.gen(function*() {
   yield* Effect.sleep("1 second")
   yield* add("follower", { key: running })
   yield* add("behind once", { serialKey: running }, Once)
-  for (const serialKey of keysOf(true).slice(0, maxJobs + 8)) yield* add(`full ${serialKey}`, { serialKey })
   yield* Effect.sleep("30 seconds")
 })
 
@@ -86,4 +83,4 @@ const freeze = Effect.gen(function*() {
 })
 
 const { exit } = await Effect.runPromise(Deterministic.run(Effect.scoped(freeze), { seed: 1, maxTurns: 50_000_000 }))
-pack("5a818f3", "tasks.json.br", JSON.stringify(await Effect.runPromise(exit)))
+pack("b86f029", "tasks.json.br", JSON.stringify(await Effect.runPromise(exit)))

@@ -1,4 +1,4 @@
-/** The tasks that a killed host of 0.8.0 has left. `scripts/release-tasks.mjs` shows how it came to each of them. */
+/** The tasks that killed hosts of 0.8.0 and 0.9.0 have left. `scripts/release-tasks.mjs` shows how they came to each of them. */
 import { Clock, Effect, Schedule, Schema } from "effect"
 import { Actor, DurableActor, DurableActors, Task } from "synod"
 import { expect } from "vitest"
@@ -8,8 +8,9 @@ import { hooks } from "./frozenTasks.mjs"
 
 const minute = 60_000
 
-story("stored tasks of 0.8.0 keep their attempts, keys and order", function*(stage) {
-  const earlier = yield* thaw(stage, "5a818f3/tasks")
+/** `full` tasks had begun in a full shard, and `behind` more waited for room. `keyed` are the attempts of a key that was running. */
+function* continues(stage, commit, { behind, full, keyed }) {
+  const earlier = yield* thaw(stage, `${commit}/tasks`)
   const frozenAt = yield* Clock.currentTimeMillis
   const attempts = []
   // these fail once more, so they also wait as rows that this release has written
@@ -29,11 +30,11 @@ story("stored tasks of 0.8.0 keep their attempts, keys and order", function*(sta
 
   // the shard is no longer full, and no retry is due yet
   yield* Effect.sleep(minute)
-  expect(matching(/^full/, earlier)).toHaveLength(512)
-  expect(matching(/^full/).map(({ attempt }) => attempt)).toEqual(Array(8).fill(1))
-  expect(numbered(/^running$|follower/)).toEqual(["running: 1", "follower: 1"])
+  expect(matching(/^full/, earlier)).toHaveLength(full)
+  expect(matching(/^full/).map(({ attempt }) => attempt)).toEqual(Array(behind).fill(1))
+  expect(numbered(/^running$|follower/)).toEqual(keyed)
   expect(numbered(/once/)).toEqual(["behind once: 1"])
-  expect(attempts).toHaveLength(11)
+  expect(attempts).toHaveLength(behind + keyed.length + 1)
 
   yield* Effect.sleep(60 * minute)
   expect(numbered(/twice/)).toEqual(["twice: 3"])
@@ -47,8 +48,8 @@ story("stored tasks of 0.8.0 keep their attempts, keys and order", function*(sta
     "dead letter 2: 1",
     "behind the dead letters: 1"
   ])
-  expect(matching(/^full/).slice(8).map(({ attempt }) => attempt)).toEqual(Array(512).fill(2))
-  expect(new Set(matching(/^full/).map(({ text }) => text)).size).toBe(520)
+  expect(matching(/^full/).slice(behind).map(({ attempt }) => attempt)).toEqual(Array(full).fill(2))
+  expect(new Set(matching(/^full/).map(({ text }) => text)).size).toBe(full + behind)
   expect(matching(/^(after|at)$/).map(({ at }) => Math.ceil((at - frozenAt) / minute))).toEqual([15, 60])
 
   const keys = new Map(earlier.map(({ key, text }) => [text, key]))
@@ -58,4 +59,15 @@ story("stored tasks of 0.8.0 keep their attempts, keys and order", function*(sta
   expect(letters.map(({ json }) => JSON.parse(json).payload.text).toSorted()).toEqual(["running once", "twice"])
   expect([yield* stage.keys("jobs"), yield* stage.keys("reminders")]).toEqual([[], []])
   expect((yield* stage.keys("actors")).filter((key) => key.startsWith("%"))).toEqual([])
-}, { maxTurns: 20_000_000 })
+}
+
+story(
+  "stored tasks of 0.8.0 keep their attempts, keys and order",
+  (stage) => continues(stage, "5a818f3", { full: 512, behind: 8, keyed: ["running: 1", "follower: 1"] }),
+  { maxTurns: 20_000_000 }
+)
+
+// tasks that await a retry no longer fill a shard, and one that was cut off gives way to its follower
+story("so do those of 0.9.0", (stage) => continues(stage, "b86f029", { full: 0, behind: 0, keyed: ["follower: 1"] }), {
+  maxTurns: 20_000_000
+})

@@ -1,4 +1,4 @@
-// The program that has written the store `5a818f3/tasks`, with `scripts/release-tasks.mjs`. Its Schemas must stay as they are.
+// The program that has written the stores `COMMIT/tasks`, with `scripts/release-tasks.mjs`. Its Schemas must stay as they are.
 // It gets the modules of the release on which it runs.
 
 /**
