@@ -8,10 +8,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:f
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { distOf, linked } from "./effect4/verify/applications.mjs"
+import { linked } from "./effect4/verify/applications.mjs"
 import { node } from "./effect4/verify/processes.mjs"
 import { root } from "./package/manifest.mjs"
-import { pack } from "./released/fixtures.mjs"
+import { fixtures, pack } from "./released/fixtures.mjs"
 import { bundle } from "./released/openData.mjs"
 
 const commit = process.argv[2]
@@ -47,22 +47,18 @@ const contents = files.map((name) => {
 })
 pack(commit, "formats.json.br", JSON.stringify(Object.fromEntries(contents)))
 
+// The next release may need other versions of Effect and of the drivers, so only the native packages stay outside.
 const { outputFiles: [code] } = buildSync({
-  stdin: {
-    contents: `
-      export { Actor, ActorNode, ClusterNode, DurableActor, DurableActors, KeyValue, Task } from "./index.js"
-      export * as ActorWorkflows from "./durable/ActorWorkflows.js"`,
-    resolveDir: join(distOf(application), "modules")
-  },
+  stdin: { contents: readFileSync(join(fixtures, "node.fixture.mjs")), resolveDir: application },
   bundle: true,
   write: false,
   minify: true,
   platform: "node",
   target: "node26",
   format: "esm",
-  packages: "external",
+  banner: { js: `const require = process.getBuiltinModule("module").createRequire(import.meta.url);` },
   // the API for operators and the inspector are most of the size, and a node without `http` does not load them
-  external: ["*/admin/serve.js"],
+  external: ["*/admin/serve.js", "pg-native"],
   logLevel: "error"
 })
 pack(commit, "nodes.mjs.br", code.contents)

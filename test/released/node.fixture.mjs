@@ -1,17 +1,13 @@
 // One node of the application that Upgrade.live.test.ts upgrades. Its settings are the usual variables.
-// usage: node node.fixture.mjs [BUNDLE]    without a bundle, it runs on the built package
+// It runs on the built package. scripts/release-nodes.mjs bundles it with a release, whose Schemas it must then keep.
 // The parent sends `{ id, name, args }` for one of the `commands`, and gets `{ id, value }` or `{ id, error }`. It also gets
 // `{ began, key }` for each attempt of an activity, a task or a held part of a transaction.
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "@effect/workflow"
 import { Cause, Effect, Exit, Layer, Runtime, Schedule, Schema } from "effect"
 import process from "node:process"
-import { pathToFileURL } from "node:url"
-
-const bundle = process.argv[2]
-const { Actor, ActorNode, ActorWorkflows, ClusterNode, DurableActor, KeyValue, Task } = bundle === undefined
-  ? { ...await import("synod"), ActorWorkflows: await import("synod/durable/ActorWorkflows") }
-  : await import(pathToFileURL(bundle).href)
+import { Actor, ActorNode, ClusterNode, DurableActor, KeyValue, Task } from "synod"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 
 const timeout = "2 minutes"
 

@@ -24,7 +24,7 @@ export const unpackData = (version: string, folder: string, archive = "data.json
   }
 }
 
-/** Writes the nodes of a version as one module, and gives its path. It imports its dependencies from that folder. */
+/** Writes node.fixture.mjs with a version and its Effect as one program, and gives its path. */
 export const unpackNodes = (version: string, folder: string): string => {
   const path = join(folder, `nodes-${version}.mjs`)
   writeFileSync(path, unpacked(version, "nodes.mjs.br"))

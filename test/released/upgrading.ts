@@ -12,7 +12,7 @@ import { repository } from "../edition/repository.js"
 import { childFlags } from "../flags.js"
 import { unpackNodes } from "./support.js"
 
-const lastRelease = "5a818f3"
+const lastRelease = "b86f029"
 
 export type Store = "Raft" | "PostgreSQL"
 
@@ -30,12 +30,8 @@ type Answer = { readonly id: number; readonly value?: unknown; readonly error?: 
 
 export type Node = ReturnType<typeof spawnNode>
 
-const spawnNode = (args: ReadonlyArray<string>, env: NodeJS.ProcessEnv) => {
-  const child = fork(join(repository, "test/released/node.fixture.mjs"), args, {
-    env,
-    execArgv: childFlags,
-    silent: true
-  })
+const spawnNode = (program: string, env: NodeJS.ProcessEnv) => {
+  const child = fork(program, { env, execArgv: childFlags, silent: true })
   const waiting = new Map<number, (answer: Answer) => void>()
   const ended = once(child, "close")
   let lastId = 0
@@ -95,7 +91,7 @@ const settingsOn = async (store: Store, folder: string): Promise<(name: Name) =>
 
 /** Makes an empty store. Its nodes are killed at the end of the test, and a failed test prints their output. */
 export const makeCluster = async (store: Store) => {
-  // the bundle finds its dependencies only inside the checkout
+  // the bundle finds the native packages only inside the checkout
   const parent = join(repository, "build", "released")
   mkdirSync(parent, { recursive: true })
   const folder = mkdtempSync(join(parent, "upgrade-"))
@@ -106,7 +102,7 @@ export const makeCluster = async (store: Store) => {
   const start = (version: "old" | "new", name: Name, variables: NodeJS.ProcessEnv = {}): Node => {
     const shared = { SYNOD_PARTITIONS: "8", SYNOD_HANDOVER_TIMEOUT: "2s", SYNOD_LOST_AFTER: "5s", NO_COLOR: "1" }
     const env = { PATH: process.env["PATH"], XDG_STATE_HOME: folder, ...shared, ...settingsOf(name), ...variables }
-    const node = spawnNode(version === "old" ? [bundle] : [], env)
+    const node = spawnNode(version === "old" ? bundle : join(repository, "test/released/node.fixture.mjs"), env)
     onTestFinished(async ({ task }) => {
       await node.stop("SIGKILL")
       if (task.result?.state !== "fail") return
