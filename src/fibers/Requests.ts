@@ -3,7 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as References from "effect/References"
 import * as Tracer from "effect/Tracer"
-import * as OldFiberRef from "../old/FiberRef.js"
+import { makeSetting } from "./settings.js"
 
 /** `@effect/sql` is an optional dependency, so its tag is named by its key. */
 const keys = new Set<string>([Tracer.ParentSpan.key, References.CurrentLogSpans.key, References.TracerSpanLinks.key])
@@ -14,8 +14,8 @@ const ofTransaction = /^effect\/sql\/.*Transaction(Connection|Semaphore|Service)
 export const addService = ({ key }: { readonly key: string }): void => void keys.add(key)
 
 /** Makes a FiberRef that belongs to one request. Its value does not return from a child fiber either. */
-export const makeRef = <A>(initial: A): Context.Reference<A> => {
-  const ref = OldFiberRef.unsafeMake(initial)
+export const makeRef = <A>(name: string, initial: A): Context.Reference<A> => {
+  const ref = makeSetting(name, initial)
   addService(ref)
   return ref
 }

@@ -14,8 +14,8 @@ import { problemOfKeys } from "../cluster/input/signingKeys.js"
 import { weaknessOf } from "../core/internal/exposure.js"
 import type { NodeId } from "../core/NodeId.js"
 import { isNodeId } from "../core/NodeId.js"
+import { listIssues } from "../network/codec/tree/issues.js"
 import type { Address } from "../network/Network.js"
-import * as OldParseResult from "../old/ParseResult.js"
 
 /** The algorithms that a node can run. */
 export const algorithms = ["raft", "multi-paxos", "pbft"] as const
@@ -132,7 +132,7 @@ export const parseFile = (name: string, text: string): Effect.Effect<ConfigFile,
       if (!repeatsField(text, json)) return decoded.success
       return yield* new BadInput({ message: `${name}: has an object with two fields of the same name` })
     }
-    const issue = OldParseResult.ArrayFormatter.formatIssueSync(decoded.failure.issue)[0]
+    const issue = listIssues(decoded.failure.issue)[0]
     const field = issue === undefined || issue.path.length === 0 ? "" : `${issue.path.join(".")}: `
     return yield* new BadInput({ message: `${name}: ${field}${issue?.message ?? "is not a configuration"}` })
   })

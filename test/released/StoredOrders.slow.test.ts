@@ -3,11 +3,11 @@
  * signal" and "is signalled before its start" have got the signal `early`, and the second has not started. The caller has chosen
  * the id "order-17". `attempts` of each store has what `ordersOf` has seen there, and the id of each execution.
  */
-import { DurableDeferred, WorkflowEngine } from "@effect/workflow"
 import { Effect } from "effect"
+import { DurableDeferred, WorkflowEngine } from "effect/workflow"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { edition } from "synod/edition/Workflows"
+import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { describe, expect } from "vitest"
 import { deadLetters, together } from "../durable/actors/stage.js"
 import { finish, interrupt, poll, signal, signalOf, start, story } from "../durable/workflows/office.js"
@@ -120,7 +120,7 @@ describe.each([edition])("the executions of 0.9.0 on Effect %i", (writer) => {
     expect(yield* run(poll("is retained", Order))).toMatchObject({ exit: { value: "kept" } })
     expect(yield* run(finish("is retained", Order))).toBe("kept")
     expect(yield* run(finish("is a mark", Order))).toMatch(/has ended as succeeded/)
-    yield* run(Effect.zipRight(start("is a mark", Order), Effect.sleep("1 minute")))
+    yield* run(Effect.andThen(start("is a mark", Order), Effect.sleep("1 minute")))
     expect(seen(/first/)).toEqual([])
   })
 })

@@ -2,15 +2,14 @@
  * The workflows that have written the stores `b86f029/orders-effect3` and `b86f029/orders-effect4`. Their names, Schemas and
  * keys must stay as they are. Each of them depends on an id or a key that Effect derives, and the editions derive different ones.
  */
-import { Activity, DurableDeferred, DurableQueue, Workflow } from "@effect/workflow"
 import { Effect, Schema } from "effect"
+import { Activity, DurableDeferred, DurableQueue, Workflow } from "effect/workflow"
 import { body, declare, signalOf, sleep, wait } from "../durable/workflows/office.js"
 
 export const [Order, Parcel] = [declare("Order"), declare("Parcel")]
 
 /** Its key is computed, and is no value of its payload. */
-export const Invoice = Workflow.make({
-  name: "Invoice",
+export const Invoice = Workflow.make("Invoice", {
   payload: { customer: Schema.String, month: Schema.Int },
   idempotencyKey: ({ customer, month }) => `${customer.toUpperCase()}/${month + 1}`,
   success: Schema.String
@@ -28,7 +27,7 @@ export const ordersOf = (seen: Array<{ text: string; key: string }>, isWriter = 
   const see = (text, key = "") => Effect.sync(() => void seen.push({ text, key }))
   const hold = isWriter ? Effect.never : Effect.void
   const step = (id, name, work = Effect.void) =>
-    Activity.make({ name, execute: Effect.zipRight(see(`${id}: ${name}`), work) })
+    Activity.make({ name, execute: Effect.andThen(see(`${id}: ${name}`), work) })
   const give = (text, key) => Effect.flatMap(key, (value) => see(text, value))
 
   const orders = {
@@ -41,9 +40,9 @@ export const ordersOf = (seen: Array<{ text: string; key: string }>, isWriter = 
         yield* wait("go")
         return `${child} ${yield* Parcel.execute({ id: "detached" })}`
       }),
-    "has a finished child": () => Effect.zipLeft(Parcel.execute({ id: "finished" }), wait("go")),
-    "gets a child later": () => Effect.zipRight(wait("go"), Parcel.execute({ id: "later" })),
-    "has an early signal": () => Effect.zipRight(wait("go"), wait("early")),
+    "has a finished child": () => Effect.tap(Parcel.execute({ id: "finished" }), wait("go")),
+    "gets a child later": () => Effect.andThen(wait("go"), Parcel.execute({ id: "later" })),
+    "has an early signal": () => Effect.andThen(wait("go"), wait("early")),
     "is signalled before its start": () => wait("early"),
     "gives a token": (id) =>
       Effect.gen(function*() {
@@ -66,7 +65,7 @@ export const ordersOf = (seen: Array<{ text: string; key: string }>, isWriter = 
       Effect.gen(function*() {
         const keyOf = (use) => give(`the key of the ${use} use`, Activity.idempotencyKey("charge"))
         yield* step(id, "charge", keyOf("first"))
-        yield* step(id, "charge", Effect.zipRight(keyOf("second"), hold))
+        yield* step(id, "charge", Effect.andThen(keyOf("second"), hold))
         return "charged twice"
       }),
     "sleeps": () => Effect.as(sleep("night", "1 hour"), "awake"),
@@ -86,7 +85,7 @@ export const ordersOf = (seen: Array<{ text: string; key: string }>, isWriter = 
       yield* step(`parcel ${id}`, "pack")
       return id === "awaited" || id === "detached" ? yield* wait("go") : `parcel ${id}`
     }, Parcel),
-    Invoice.toLayer(({ customer }) => Effect.zipRight(step(customer, "first"), wait("go"))),
-    DurableQueue.worker(Labels, ({ id }) => Effect.as(Effect.zipRight(see(`label ${id}`), hold), `label ${id}`))
+    Invoice.toLayer(({ customer }) => Effect.andThen(step(customer, "first"), wait("go"))),
+    DurableQueue.worker(Labels, ({ id }) => Effect.as(Effect.andThen(see(`label ${id}`), hold), `label ${id}`))
   ]
 }

@@ -1,8 +1,8 @@
 /** The limit and the delays of restarts, for one actor or for a group. */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as OldSchedule from "../../old/Schedule.js"
 import * as Durations from "../../time/Durations.js"
+import { driverOf, type ScheduleDriver } from "../../time/ScheduleDriver.js"
 import { Ring } from "./Ring.js"
 import type { Supervision } from "./types.js"
 
@@ -11,7 +11,7 @@ type Limits = Omit<Supervision, "decide">
 export class Restarts {
   /** The times of the crashes within the last period. */
   private readonly crashes = new Ring<number>()
-  private driver: OldSchedule.ScheduleDriver<unknown, Cause.Cause<unknown>> | undefined = undefined
+  private driver: ScheduleDriver<unknown, Cause.Cause<unknown>> | undefined = undefined
   /** When the last restart was complete. Undefined during a restart, whose backoff and `initial` are no quiet time. */
   private runningSince: number | undefined = undefined
 
@@ -37,7 +37,7 @@ export class Restarts {
   delay(cause: Cause.Cause<unknown>): Effect.Effect<boolean> {
     return Effect.gen({ self: this }, function*() {
       if (this.limits.backoff === undefined) return true
-      this.driver ??= yield* OldSchedule.driver(this.limits.backoff)
+      this.driver ??= yield* driverOf(this.limits.backoff)
       return (yield* Effect.exit(Durations.steadily(this.driver.next(cause))))._tag === "Success"
     })
   }

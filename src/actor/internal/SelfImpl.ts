@@ -7,8 +7,8 @@ import * as Schedule from "effect/Schedule"
 import { clampedMillis } from "../../fibers/clamping.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as Requests from "../../fibers/Requests.js"
-import * as OldSchedule from "../../old/Schedule.js"
 import * as Durations from "../../time/Durations.js"
+import { driverOf } from "../../time/ScheduleDriver.js"
 import { type SpawnError, StashFull } from "../ActorError.js"
 import type { Terminated } from "../DeathWatch.js"
 import type { Cell } from "./Cell.js"
@@ -145,7 +145,7 @@ export class SelfImpl implements Self<Tagged> {
       every: (key, schedule, message) =>
         this.arm(key, (timer) =>
           Effect.flatMap(
-            OldSchedule.driver(Schedule.isSchedule(schedule) ? schedule : Schedule.spaced(schedule)),
+            driverOf(Schedule.isSchedule(schedule) ? schedule : Schedule.spaced(schedule)),
             (driver) =>
               Effect.ignore(Microtask.forever(Effect.andThen(
                 // the first step of a schedule is its first delay, so a fixed delay does not tick immediately

@@ -11,7 +11,7 @@ import * as HttpRouter from "effect/http/HttpRouter"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
-import * as OldParseResult from "../../old/ParseResult.js"
+import { listIssues } from "../../network/codec/tree/issues.js"
 import type { App, Endpoint, Groups, Handlers } from "./Endpoints.js"
 
 type Group = HttpApiGroup.HttpApiGroup<string, ReturnType<typeof endpointOf>>
@@ -61,7 +61,7 @@ export const toApp = <R>(
     HttpRouter.toHttpEffect(Layer.provide(HttpApiBuilder.layer(api), Layer.mergeAll(Layer.empty, ...groups))),
     Effect.catchDefect((defect) =>
       HttpApiSchemaError.is(defect) && defect.kind !== "Body"
-        ? Effect.succeed(onInvalid(OldParseResult.ArrayFormatter.formatIssueSync(defect.cause.issue)))
+        ? Effect.succeed(onInvalid(listIssues(defect.cause.issue)))
         : Effect.die(defect)
     )
   ) as never

@@ -2,7 +2,7 @@
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { createHash } from "node:crypto"
-import * as OldParseResult from "../../old/ParseResult.js"
+import { listIssues } from "../../network/codec/tree/issues.js"
 import { repeatsField } from "./json.js"
 
 const roles = ["read", "write", "backup", "admin"] as const
@@ -41,7 +41,7 @@ const hashOf = (token: string): string => createHash("sha256").update(token).dig
 const parse = (text: string): Result.Result<ReadonlyMap<string, Token>, string> =>
   Result.flatMap(
     Result.mapError(decode(text.replace(/^\ufeff/, "")), (error) => {
-      const [issue] = OldParseResult.ArrayFormatter.formatIssueSync(error.issue)
+      const [issue] = listIssues(error.issue)
       const path = issue?.path.join(".") ?? ""
       if (path.endsWith("token")) return `${path} ${tokenRule}`
       return `${path === "" ? "is not a JSON array of tokens" : `${path} ${issue?.message}`}. ${example}`

@@ -5,7 +5,7 @@ import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Api from "../../cluster/contract/api.js"
 import { parseJson } from "../../cluster/http/json.js"
-import * as OldParseResult from "../../old/ParseResult.js"
+import { listIssues } from "../../network/codec/tree/issues.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Unreadable } from "./requestBody.js"
 
@@ -175,7 +175,7 @@ export const claimOf = (body: string): Result.Result<Api.Claim, Api.BadRequest> 
   )
 
 const sentence = (what: string, error: Schema.SchemaError): string => {
-  const issues = OldParseResult.ArrayFormatter.formatIssueSync(error.issue)
+  const issues = listIssues(error.issue)
   // a union reports each of its forms, and the one with the right `target` has the mistake
   const [first] = issues
   const issue = first?.path.at(-1) === "target" ? issues.find(({ path }) => path.at(-1) !== "target") ?? first : first

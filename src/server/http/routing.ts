@@ -11,7 +11,7 @@ import * as Api from "../../cluster/contract/api.js"
 import type { Answer } from "../../cluster/http/answer.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import { interrupt } from "../../fibers/resumption.js"
-import * as OldParseResult from "../../old/ParseResult.js"
+import { listIssues } from "../../network/codec/tree/issues.js"
 import { badRequest } from "./refusals.js"
 
 export type Headers = { readonly [name: string]: string | undefined }
@@ -91,7 +91,7 @@ const decoded = (
   texts: Texts["query"]
 ): Effect.Effect<unknown, Api.BadRequest> =>
   schema === undefined ? Effect.void : Effect.mapError(Schema.decodeUnknownEffect(schema)(texts), ({ issue }) => {
-    const { message, path } = OldParseResult.ArrayFormatter.formatIssueSync(issue)[0]! // each error has an issue
+    const { message, path } = listIssues(issue)[0]! // each error has an issue
     const name = String(path[0])
     // no message of Effect 4 shows the input
     const given = `, got ${JSON.stringify(texts[name])}`

@@ -48,10 +48,10 @@ export interface Chain {
   readonly around: Chain | undefined
 }
 
-export const bodies = Requests.makeRef<Chain | undefined>(undefined)
-const acquired = Requests.makeRef<Chain | undefined>(undefined)
+export const bodies = Requests.makeRef<Chain | undefined>("heldLocks/bodies", undefined)
+const acquired = Requests.makeRef<Chain | undefined>("heldLocks/acquired", undefined)
 /** Set inside `unfenced`. */
-const ignored = Requests.makeRef<ReadonlyArray<HeldLock> | undefined>(undefined)
+const ignored = Requests.makeRef<ReadonlyArray<HeldLock> | undefined>("heldLocks/ignored", undefined)
 
 /** A lock that is held until a Scope closes. */
 interface Acquisition {

@@ -1,7 +1,7 @@
 /** What a node that can get its pages from others needs of a store with damage. */
 import * as Effect from "effect/Effect"
 import type { Page, PageLost, PageName } from "../../core/Pages.js"
-import * as OldFiberRef from "../../old/FiberRef.js"
+import { makeSetting } from "../../fibers/settings.js"
 import type { StorageClosed, StorageCorrupt, StorageFailed } from "../StorageError.js"
 import { codeOf } from "./FileSystem.js"
 
@@ -32,7 +32,7 @@ export interface Salvage {
 }
 
 /** Whether a store opens although one of its files is damaged. */
-export const toleratesDamage = OldFiberRef.unsafeMake(false)
+export const toleratesDamage = makeSetting("toleratesDamage", false)
 
 export const toleratingDamage = <A, E, R>(open: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.provideService(open, toleratesDamage, true)

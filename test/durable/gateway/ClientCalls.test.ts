@@ -1,5 +1,5 @@
 import { Clock, Effect, Exit, Fiber, Scope } from "effect"
-import * as Clocks from "synod/fibers/Clocks"
+import * as Clocks from "synod/time/Clocks"
 import { expect } from "vitest"
 import { outcomeOf, range, story, together } from "../actors/stage.js"
 import { Add, begin, collect, Negative, Note, Sum, Tills } from "./pages.js"

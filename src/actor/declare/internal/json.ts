@@ -6,8 +6,8 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaParser from "effect/SchemaParser"
+import { listIssues } from "../../../network/codec/tree/issues.js"
 import { untyped } from "../../../network/codec/tree/Schemas.js"
-import * as OldParseResult from "../../../old/ParseResult.js"
 import { jsonFormOf } from "./jsonForms.js"
 import { flawOf, isOneWay, isUnchanged } from "./jsonInput.js"
 import { isNotFinite, pathTo, withAllNumbers, withNaN } from "./jsonNumbers.js"
@@ -66,7 +66,7 @@ const revived = (schema: Json["schema"], json: unknown): unknown => {
   try {
     if (pathTo(json, (part) => part === "NaN") === undefined) return json
     const decoded = SchemaParser.decodeUnknownResult(schema, { errors: "all" })(json)
-    const issues = Result.isFailure(decoded) ? OldParseResult.ArrayFormatter.formatIssueSync(decoded.failure) : []
+    const issues = Result.isFailure(decoded) ? listIssues(decoded.failure) : []
     return withNaN(json, issues.map(({ path }) => path))
   } catch {
     return json // its decoding reports the exception
@@ -150,6 +150,6 @@ const namesPrototype = (json: unknown): boolean =>
   (Object.hasOwn(json, "__proto__") || Object.values(json).some(namesPrototype))
 
 const problemOf = (issue: SchemaIssue.Issue): string => {
-  const [{ message, path } = { message: "is invalid", path: [] }] = OldParseResult.ArrayFormatter.formatIssueSync(issue)
+  const [{ message, path } = { message: "is invalid", path: [] }] = listIssues(issue)
   return (path.length > 0 ? `${path.join(".")}: ${message}` : message).slice(0, maxProblemLength)
 }

@@ -4,7 +4,7 @@ import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Buffer, isUtf8 } from "node:buffer"
-import * as OldParseResult from "../../../old/ParseResult.js"
+import { listIssues } from "../../../network/codec/tree/issues.js"
 import type { Failure, Route } from "../../contract/actors/api.js"
 import type { Issue } from "../../http/Endpoints.js"
 import { parseJson } from "../../http/json.js"
@@ -53,7 +53,7 @@ export const readBody = ({ input }: Route, request: HttpServerRequest): Effect.E
     }
     return yield* Effect.mapError(
       Schema.decodeUnknownEffect(input)(json),
-      ({ issue }) => invalid(OldParseResult.ArrayFormatter.formatIssueSync(issue))
+      ({ issue }) => invalid(listIssues(issue))
     )
   })
 

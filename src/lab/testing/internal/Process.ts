@@ -8,13 +8,13 @@ import type * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import { Ring } from "../../../actor/internal/Ring.js"
 import * as Microtask from "../../../fibers/Microtask.js"
-import * as OldFiberRef from "../../../old/FiberRef.js"
+import { makeSetting } from "../../../fibers/settings.js"
 import type { Cancellable, Timer, Timers } from "./Timers.js"
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 
 /** The process of a fiber. Children inherit it, and a fiber that joins another one keeps its own. */
-export const currentProcess = OldFiberRef.unsafeMake<Process | undefined>(undefined, { join: (own) => own })
+export const currentProcess = makeSetting<Process | undefined>("currentProcess", undefined)
 
 /** The clock of a machine. It outlives its processes. */
 export class MachineClock {

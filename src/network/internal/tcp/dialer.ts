@@ -12,8 +12,8 @@ import type { NodeId } from "../../../core/NodeId.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { cancellable } from "../../../fibers/Waits.js"
-import * as OldSchedule from "../../../old/Schedule.js"
 import { makeStopwatch, sleep } from "../../../time/Durations.js"
+import { driverOf } from "../../../time/ScheduleDriver.js"
 import type { Address } from "../../TcpOptions.js"
 import { declarationOf } from "../channels/declarations.js"
 import { converse, type Link } from "./connection.js"
@@ -39,7 +39,7 @@ const longestPauseMillis = 60_000
 
 export const keepDialled = (host: Host, peer: NodeId): Effect.Effect<void> =>
   Effect.gen(function*() {
-    const driver = yield* OldSchedule.driver(host.options.reconnect ?? defaultReconnect)
+    const driver = yield* driverOf(host.options.reconnect ?? defaultReconnect)
     const now = yield* makeStopwatch
     let first = 0
     let lastContact = now()

@@ -44,7 +44,7 @@ export const makeTurns = (): Fence["inTurn"] => {
 const maxAttempts = 16
 
 /** The bodies of locks around a fiber, from the innermost one. A body that has given its lock back is empty. */
-const bodies = Requests.makeRef<ReadonlyArray<{ fence: Fence | undefined }>>([])
+const bodies = Requests.makeRef<ReadonlyArray<{ fence: Fence | undefined }>>("clientFences", [])
 
 /** Runs the body of a lock. A fiber that outlives it is free to write, unless the lock was lost. */
 export const under = <A, E, R>(fence: Fence, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>

@@ -9,8 +9,8 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Schedule from "effect/Schedule"
 import { clampedMillis } from "../../../../fibers/clamping.js"
-import * as OldSchedule from "../../../../old/Schedule.js"
 import * as Clocks from "../../../../time/Clocks.js"
+import { driverOf, type ScheduleDriver } from "../../../../time/ScheduleDriver.js"
 import { textOf } from "../errors.js"
 import type { JobNote } from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
@@ -18,7 +18,7 @@ import { sketchOf, standInFor } from "./sketches.js"
 
 type Policy = Schedule.Schedule<unknown, unknown>
 
-export type Driver = OldSchedule.ScheduleDriver<unknown, unknown>
+export type Driver = ScheduleDriver<unknown, unknown>
 
 type Streak = NonNullable<JobNote["streak"]>
 
@@ -78,7 +78,7 @@ export const resume = (policy: Policy, earlier: Earlier, error: unknown): Effect
     /** The earlier owners went on after each failure. So a replay that ends the Schedule is wrong, and returns undefined. */
     const replay = (steps: number, inputAt: (index: number) => unknown, from: number, isValid = () => true) =>
       Effect.gen(function*() {
-        const driver: Driver = yield* OldSchedule.driver(policy)
+        const driver: Driver = yield* driverOf(policy)
         for (let i = 0, at = from; i < Math.min(steps, maxReplayed); i++) {
           const exit = yield* Effect.exit(step(driver, inputAt(i), at))
           if (exit._tag === "Failure" || !isValid()) return undefined
@@ -96,5 +96,5 @@ export const resume = (policy: Policy, earlier: Earlier, error: unknown): Effect
       ? yield* replay(count, () => error, firstAt)
       : yield* replay(count, earlierError, firstAt, () => !isRead)
     const guessed = ofAll ?? (yield* replay(count, () => error, firstAt)) ?? (yield* replay(alike, () => error, lastAt))
-    return guessed ?? (yield* OldSchedule.driver(policy))
+    return guessed ?? (yield* driverOf(policy))
   })

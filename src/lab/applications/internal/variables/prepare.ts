@@ -12,7 +12,7 @@ import { DurableActors, type Node } from "../../../../durable/actors/internal/no
 import { inModel } from "../../../../durable/actors/internal/runtime/Mode.js"
 import { buildFresh } from "../../../../fibers/Instances.js"
 import * as Requests from "../../../../fibers/Requests.js"
-import * as OldFiberRef from "../../../../old/FiberRef.js"
+import { makeSetting } from "../../../../fibers/settings.js"
 import * as Clocks from "../../../../time/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
 import type { Application } from "../Application.js"
@@ -28,9 +28,7 @@ export interface Prepared {
 }
 
 /** Only the fibers that build the services have one. */
-const listener = OldFiberRef.unsafeMake<((kind: Original["kind"]) => void) | undefined>(undefined, {
-  join: (own) => own
-})
+const listener = makeSetting<((kind: Original["kind"]) => void) | undefined>("originalsListener", undefined)
 
 const notify = (kind: Original["kind"]): void => {
   const fiber = Fiber.getCurrent()

@@ -12,8 +12,8 @@ import { SimulatedNode } from "../../../../cluster/internal/simulated.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { interrupt } from "../../../../fibers/resumption.js"
+import { replaceServices } from "../../../../fibers/settings.js"
 import { Network } from "../../../../network/Network.js"
-import * as OldRuntime from "../../../../old/Runtime.js"
 import type * as DiskFaults from "../../../../storage/DiskFaults.js"
 import { Storage } from "../../../../storage/Storage.js"
 import { NodeDown } from "../../SimulationError.js"
@@ -169,9 +169,9 @@ export class Machine {
       // it closes after the calls have ended, and before the layer
       const scope = yield* Scope.fork(yield* Effect.scope, "sequential")
       yield* Effect.addFinalizer(() => Fiber.interruptAll([...calls].flatMap(({ fiber }) => fiber ?? [])))
-      const ready = OldRuntime.updateContext(
+      const ready = replaceServices(
         yield* Effect.context<never>(),
-        () => Context.add(Context.merge(own, services), Scope.Scope, scope)
+        Context.add(Context.merge(own, services), Scope.Scope, scope)
       )
       if (incarnation.isStopping) return yield* Effect.never
       incarnation.runtime = ready
@@ -179,7 +179,7 @@ export class Machine {
       this.report("ready", "is ready")
       return yield* Effect.never
     }))
-    const main = process.fork(OldRuntime.updateContext(runtime, (services) => Context.merge(services, own)), serve)
+    const main = process.fork(Context.merge(runtime, own), serve)
     const incarnation: Incarnation = {
       process,
       main,
@@ -353,7 +353,7 @@ export class Machine {
       fail: (error) => resume(Effect.fail(error)),
       begin: (runtime) => {
         const fiber = present.process.fork(
-          OldRuntime.updateContext(runtime, (own) => Context.merge(context, own)),
+          Context.merge(context, runtime),
           effect
         )
         call.fiber = fiber

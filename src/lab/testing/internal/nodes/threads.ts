@@ -8,7 +8,7 @@ import type { Assignment } from "../../../../actor/internal/threads/control.js"
 import { type ThreadHandle, ThreadPlatform } from "../../../../actor/internal/threads/platform.js"
 import { type Served, serveOn } from "../../../../actor/internal/threads/serve.js"
 import * as NodeId from "../../../../core/NodeId.js"
-import * as OldRuntime from "../../../../old/Runtime.js"
+import { replaceServices } from "../../../../fibers/settings.js"
 import * as Globals from "../Globals.js"
 import { currentProcess, MachineClock, type Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
@@ -80,7 +80,7 @@ export class Threads {
         this.running.add(kill)
         const services = Context.make(Dispatcher, simulation.turnsOf(thread))
         thread.fork(
-          OldRuntime.updateContext(runtime, () => services),
+          replaceServices(runtime, services),
           serveOn(control as unknown as MessagePort, assignment, this.behavior)
         )
           .addObserver(() => simulation.timers.after(1, () => end(0)))

@@ -7,8 +7,8 @@ import * as Schema from "effect/Schema"
 import * as SchemaParser from "effect/SchemaParser"
 import { isNodeId } from "../../../../core/NodeId.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
+import { listIssues } from "../../../../network/codec/tree/issues.js"
 import * as OldDuration from "../../../../old/Duration.js"
-import * as OldParseResult from "../../../../old/ParseResult.js"
 import * as OldSchema from "../../../../old/Schema.js"
 import { defaultStrategy } from "../Order.js"
 import { lies } from "./Liar.js"
@@ -163,7 +163,7 @@ export const valid = <A>(
   const schema: Schema.Codec<unknown, unknown> = schemas[call]
   const result = SchemaParser.decodeUnknownResult(schema)(argument, { onExcessProperty })
   if (Result.isSuccess(result)) return argument
-  const { message, path } = OldParseResult.ArrayFormatter.formatIssueSync(result.failure)[0]! // each issue has a message
+  const { message, path } = listIssues(result.failure)[0]! // each issue has a message
   throw new RangeError([call, path.join("."), message].filter(Boolean).join(": "))
 }
 
