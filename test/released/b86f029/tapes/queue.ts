@@ -1,0 +1,1 @@
+export { default } from "../../95b108a/tapes/queue.ts"
