@@ -1,11 +1,11 @@
-// Packs the code of the pages and the examples of a release, for both editions.
+// Packs the code of the pages and the examples of a release, as they are written for Effect 4.
+// The pages and examples that need Effect 3 are left out.
 // usage: node scripts/release-manual.mjs COMMIT    the pages and examples of this checkout must be those of COMMIT
 // It writes test/released/COMMIT/manual.json.br. Then name that commit in scripts/released/manual.mjs.
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
-import { join, posix } from "node:path"
+import { join } from "node:path"
 import process from "node:process"
-import { translated, writeTranslation } from "./package/effect3.mjs"
 import { root } from "./package/manifest.mjs"
 import { pack } from "./released/fixtures.mjs"
 import { examplesOf, manualFor, pagesOf } from "./samples.mjs"
@@ -22,12 +22,9 @@ if (!/^[0-9a-f]{7,40}$/.test(commit ?? "") || !isUnchanged()) {
 const withoutProse = (page) =>
   page.replaceAll(/(^```(?:ts|diff|console|mermaid|sql)\n[^]*?^```)|.+/gm, (_, block = "") => block)
 
-writeTranslation()
+const manual = manualFor(4)
+const read = (file) => readFileSync(join(manual.folder, file), "utf8")
 const files = {}
-for (const [version, folder] of [[4, ""], [3, translated]]) {
-  const manual = manualFor(version)
-  const read = (file) => readFileSync(join(manual.folder, file), "utf8")
-  for (const page of pagesOf(manual)) files[posix.join(folder, page)] = withoutProse(read(page))
-  for (const example of examplesOf(manual)) files[posix.join(folder, example)] = read(example)
-}
+for (const page of pagesOf(manual)) files[page] = withoutProse(read(page))
+for (const example of examplesOf(manual)) files[example] = read(example)
 pack(commit, "manual.json.br", JSON.stringify(files))

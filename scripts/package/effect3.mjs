@@ -85,7 +85,7 @@ export const filesIn = (folder) =>
 export const pages = () => ["README.md", ...filesIn("docs").filter((file) => file.endsWith(".md"))]
 
 /** Returns the text of a page. A link to a file that is not translated leads out of the folder. */
-const pageForEffect3 = (page, text, files) => {
+export const pageForEffect3 = (page, text, files) => {
   const linked = text.replaceAll(/(?<=\]\()(?!https?:)[^)#\s]+/g, (link) => {
     const target = posix.join(posix.dirname(page), link)
     return files.includes(target) ? link : posix.relative(posix.dirname(`${translated}/${page}`), target)
@@ -118,7 +118,7 @@ const fileForEffect3 = (file, files) => {
 }
 
 /** The agent uses the AI modules of Effect 4, whose API differs too much from that of Effect 3. */
-const isTranslated = (file) => file !== "examples/tsconfig.json" && !file.startsWith("examples/agent/")
+export const isTranslated = (file) => file !== "examples/tsconfig.json" && !file.startsWith("examples/agent/")
 
 /** Writes the folder `translated`. It touches only files that differ, because other processes may be reading it. */
 export const writeTranslation = () => {

@@ -7,45 +7,19 @@ import { brotliDecompressSync } from "node:zlib"
 import { distOf } from "../effect4/verify/applications.mjs"
 import { runExamples, runPages, runTests } from "../effect4/verify/manual.mjs"
 import { node } from "../effect4/verify/processes.mjs"
+import { codeForEffect3, isTranslated, pageForEffect3 } from "../package/effect3.mjs"
 import { root } from "../package/manifest.mjs"
 import { blocksOf, compilerFor, manualFor, pagesOf, writeManual } from "../samples.mjs"
 import { differencesOf } from "../transcripts.mjs"
 import { fixtures } from "./fixtures.mjs"
 
-const commit = "5a818f3"
+const commit = "b86f029"
 
 /**
  * The changes that a user of that manual must make. Each replaces `from` by `to` in its code. `changelog` is a part of the
  * line of CHANGELOG.md that asks for this.
  */
-const upgradeSteps = [
-  {
-    changelog: "`Pbft.layer` requires `cluster`",
-    from: /Pbft\.layer\(\{ node/g,
-    to: `Pbft.layer({ cluster: "synod", node`
-  },
-  {
-    changelog: "Under a lock, durable actors can only be read",
-    from: /yield\* deliver\(task, result\)/g,
-    to: "yield* DistributedLock.unfenced(deliver(task, result))"
-  },
-  {
-    changelog: "Add `--strategy mixed` to pinned seeds",
-    from: /simulate failure-detector --seeds 1\.\.5 --faults all$/gm,
-    to: "$& --strategy mixed"
-  },
-  {
-    changelog: "For the former model, set `durability: \"atomic\"`",
-    from: /^ {2}nodes: \[broker, printer\],$/gm,
-    to: "$&\n  durability: \"atomic\","
-  },
-  {
-    // the report of a failure, which the page quotes
-    changelog: "Failures show the states, messages and answers of a protocol",
-    from: /^ {5}clients\[0\]\.asked: .*\n.*\n(.*history\.accepted.*\n)/gm,
-    to: "$1     client 0 gets \"accepted\"\n"
-  }
-]
+const upgradeSteps = []
 
 /** Returns the text of each file after the upgrade steps. Throws if a step is needless, or not in the changelog. */
 const upgradedFiles = () => {
@@ -60,14 +34,17 @@ const upgradedFiles = () => {
   return files
 }
 
+/** The manual is written for Effect 4. */
+const forEffect3 = (path, text) => path.endsWith(".md") ? pageForEffect3(path, text, []) : codeForEffect3(text)
+
 /** Returns the manual, and a project with its code that shares the packages of the application. */
 const unpack = (application, version) => {
   const top = mkdtempSync(join(application, `manual-${commit}-`))
-  for (const [path, text] of upgradedFiles()) {
-    mkdirSync(dirname(join(top, path)), { recursive: true })
-    writeFileSync(join(top, path), text)
-  }
   const manual = manualFor(version, top)
+  for (const [path, text] of upgradedFiles().filter(([path]) => version === 4 || isTranslated(path))) {
+    mkdirSync(dirname(join(manual.folder, path)), { recursive: true })
+    writeFileSync(join(manual.folder, path), version === 3 ? forEffect3(path, text) : text)
+  }
 
   const project = mkdtempSync(`${application}-released-`)
   writeFileSync(join(project, "package.json"), JSON.stringify({ type: "module", private: true }))
