@@ -23,7 +23,8 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exi
 
 const application = linked(join(temporary, "application"))
 
-const data = () => openData(application, ["schemas", "machines", "cluster", "actors", "nodes", "services", "server"])
+const data = () =>
+  openData(application, ["schemas", "machines", "cluster", "bridge", "actors", "nodes", "services", "server"])
 
 /** The tape `MODEL-SEED-TRACE.json` is a failed run of the model `MODEL.ts` beside it. */
 const tapes = async () => {

@@ -16,9 +16,9 @@ export const range = (count) => Array.from({ length: count }, (_, i) => i)
 export const readJson = (file) => JSON.parse(readFileSync(file, "utf8"))
 
 /** Unpacks the data of a version. Returns their paths, and what that version read from each part. */
-export const dataOf = (version) => {
+export const dataOf = (version, archive = "formats.json.br") => {
   const folder = mkdtempSync(resolve(`${version}-`))
-  unpackData(version, folder, "formats.json.br")
+  unpackData(version, folder, archive)
   return { path: (name) => join(folder, name), recorded: readJson(join(folder, "expected.json")) }
 }
 
