@@ -9,7 +9,7 @@ const day = 86_400_000
 
 export const operator = Effect.map(DurableActors.DurableActors, (node) => operatorOf(node, "test"))
 
-export const all = (stream) => Effect.map(Stream.runCollect(stream), (items) => [...items])
+export const all = (stream) => Stream.runCollect(stream)
 
 const makeWorld = Effect.gen(function*() {
   yield* Effect.sleep((day - (yield* Clock.currentTimeMillis) % day) % day)

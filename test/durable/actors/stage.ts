@@ -1,11 +1,10 @@
 /** Actors whose handlers are the scripts of a test, and hosts whose store, log and processor the test can watch. */
-import { Clock, Effect, Layer, Logger, Schema, Stream } from "effect"
+import { Clock, Effect, Layer, Logger, Metric, Schema, Stream } from "effect"
 import { Actor, ActorArchive, ActorStore, DurableActor, DurableActors, Network, NodeId } from "synod"
 import { allRows } from "synod/durable/actors/internal/runtime/Reads"
 import { makeMemory } from "synod/durable/actors/internal/stores/memory"
 import { Nodes } from "synod/testing"
 import * as Clocks from "synod/time/Clocks"
-import * as OldMetric from "../../old/Metric.js"
 import { it } from "../../simulated.js"
 import { ask, tell } from "./bank.js"
 import { unpause } from "./stores/archives.js"
@@ -70,11 +69,11 @@ export const outcomeOf = (effect) =>
 
 /** Reads a gauge or a counter. All tests share one registry, so the node needs a name of its own. */
 export const metric = (node, name, area = "durable") =>
-  Effect.map(OldMetric.snapshot, (all) => {
-    const { metricState } = all.find(({ metricKey }) =>
-      metricKey.name === `synod_${area}_${name}` && metricKey.tags.some(({ value }) => value === node)
+  Effect.map(Metric.snapshot, (all) => {
+    const { state } = all.find(({ attributes = {}, id }) =>
+      id === `synod_${area}_${name}` && Object.values(attributes).includes(node)
     )
-    return metricState.value ?? metricState.count
+    return state.value ?? state.count
   })
 
 /** Adds the lines of the log to a list. */
@@ -95,7 +94,7 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
       const commit = (batches) => Effect.delay(store.commit(batches), 2)
       const own = Effect.map(Network.Network, (network) => wrap({ ...store, node: name, network, commit }))
       const busy = Layer.unwrap(
-        Effect.map(Clock.clockWith(Effect.succeed), (clock) =>
+        Effect.map(Clock.Clock, (clock) =>
           Layer.succeed(
             Clock.Clock,
             Clocks.make(

@@ -6,7 +6,6 @@ import { choosePlan } from "synod/cluster/internal/settings/choosePlan"
 import type { Settings } from "synod/cluster/internal/settings/settings"
 import { ActorArchive, ActorNode } from "synod/durable"
 import { chooseSchema, ownNode, storeOn } from "synod/durable/actors/internal/actor-node/store"
-import * as OldLogger from "../../../old/Logger.js"
 import { add, Counter } from "./support.js"
 
 export type Environment = Record<string, string>
@@ -68,15 +67,15 @@ export const nodes: ReadonlyArray<Environment> = [
 /** Runs an effect with these variables. Returns its result or the message of its error, and its warnings. */
 export const withVariables = async <A>(variables: Environment, effect: Effect.Effect<A, Error>) => {
   const warnings: Array<string> = []
-  const logger = OldLogger.make(({ logLevel, message }) => {
-    if ((typeof logLevel === "string" ? logLevel : logLevel._tag).startsWith("Warn")) warnings.push(String(message))
+  const logger = Logger.make(({ logLevel, message }) => {
+    if (logLevel === "Warn") warnings.push(String(message))
   })
   const before = { ...process.env }
   Object.assign(process.env, variables)
   try {
     const result = await effect.pipe(
       Effect.catch(({ message }) => Effect.succeed(message)),
-      // the default provider of Effect 4 reads the environment only once
+      // the default provider reads the environment only once
       Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromEnv()),
       Effect.provide(Logger.layer([logger])),
       Effect.runPromise

@@ -2,7 +2,6 @@
 import { Effect } from "effect"
 import * as Schema from "effect/Schema"
 import { Actor, DurableActor, DurableActors } from "synod"
-import * as OldSchema from "../../../old/Schema.js"
 import { ask } from "../bank.js"
 import { all } from "../worker.js"
 
@@ -16,7 +15,7 @@ const scripts = []
 /** Returns a message whose handler runs a generator. That gets the collections, `self`, and a `state` that it may replace. */
 export const run = (body) => new Run({ script: scripts.push({ body }) - 1 })
 
-const Part = Schema.Union([Schema.String, Schema.Number, Schema.Boolean, OldSchema.DateFromSelf])
+const Part = Schema.Union([Schema.String, Schema.Number, Schema.Boolean, Schema.Date])
 
 export const shelf = (options = {}, name = "Shelf") =>
   DurableActor.make(name, {

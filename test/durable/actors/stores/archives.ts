@@ -9,7 +9,7 @@ import { ActorStore } from "synod/durable/ActorStore"
 import { ownedTables } from "synod/protocols/durable-actors/Rows"
 import { batch, claim, put, scanAll, whole } from "./conformance.js"
 
-export type Store = ActorStore["Type"]
+export type Store = ActorStore["Service"]
 
 /** Gives each partition an epoch and at most this many rows. */
 export const fill = (store: Store, seed: number, rows: number) =>
@@ -43,7 +43,7 @@ export const contentOf = (store: Store) =>
 export const exportOf = (store: Store) => Stream.provideService(ActorArchive.exportStream, ActorStore, store)
 
 export const exported = (store: Store) =>
-  Effect.map(Stream.runCollect(exportOf(store)), (pieces): Uint8Array => Buffer.concat([...pieces]))
+  Effect.map(Stream.runCollect(exportOf(store)), (pieces): Uint8Array => Buffer.concat(pieces))
 
 /** Lifts the pause of an import, as `resume-store` does, while no host runs. It changes no owner and no epoch. */
 export const unpause = (store: Store) =>

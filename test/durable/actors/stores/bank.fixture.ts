@@ -3,7 +3,6 @@ import { Effect, Fiber, Latch, Layer, References, Schema } from "effect"
 import process from "node:process"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, Raft, Storage } from "synod"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
-import * as OldEffect from "../../../old/Effect.js"
 
 export interface Settings {
   readonly node: string
@@ -66,7 +65,9 @@ const audit = Effect.forEach(
 )
 
 const program = Effect.gen(function*() {
-  const workers = yield* OldEffect.forkAll([1, 2, 3, 4].map(() => Effect.repeat(work, { while: () => isWorking })))
+  const workers = yield* Effect.forkChild(
+    Effect.replicateEffect(Effect.repeat(work, { while: () => isWorking }), 4, { concurrency: "unbounded" })
+  )
   yield* orders["rest"]!.await
   isWorking = false
   yield* Fiber.join(workers)

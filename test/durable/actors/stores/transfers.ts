@@ -24,7 +24,7 @@ export const backup = (options: ActorArchive.BackupOptions = {}, pauseMillis = 5
   ActorArchive.backupStream(options).pipe(
     Stream.tap(() => Effect.sleep(pauseMillis)),
     Stream.runCollect,
-    Effect.map((pieces): Uint8Array => Buffer.concat([...pieces]))
+    Effect.map((pieces): Uint8Array => Buffer.concat(pieces))
   )
 
 export const restore = (bytes: Uint8Array) => ActorArchive.importStream(Stream.make(bytes))
