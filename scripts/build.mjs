@@ -1,17 +1,18 @@
 // Builds dist from src. It deletes the old dist first, so that no module of an earlier build can be imported.
-// It does not check types: `npm run check` does. The steps are in scripts/package/dist.mjs.
+// It does not check types: `npm run check` does. The steps are in scripts/package/dist.mjs. There are two kinds:
+//   quick     the code of the library and the command, in a few seconds
+//   package   what users install. It adds types, source maps and the modules for bundlers, and serves as `quick` too.
 // Only one process builds at a time. Others wait for it, and then use its result.
 // package.json runs it as `prepack`, and as `preprepare` for an install from git. npm would warn each user of the
 // tarball about a script `prepare`.
-// usage: node scripts/build.mjs
-// Other scripts call `ensureBuilt`, which builds only if src is newer than the result.
+// usage: node scripts/build.mjs    builds the package, unless dist has it
+// Other scripts call `ensureBuilt`.
 import { spawnSync } from "node:child_process"
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs"
 import { writeFileSync, writeSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { writeTranslation } from "./package/effect3.mjs"
 import { showProgress } from "./progress.mjs"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
@@ -37,8 +38,12 @@ const newestInput = () => {
   return Math.max(...[path("src"), ...below, ...inputs.map((name) => path(name))].map((file) => statSync(file).mtimeMs))
 }
 
-/** Whether dist was built from the present source. */
-const isCurrent = () => existsSync(main) && existsSync(stamp) && Number(readFileSync(stamp, "utf8")) >= newestInput()
+/** Whether dist was built from the present source, and has what this kind has. */
+const isCurrent = (kind) => {
+  if (!existsSync(main) || !existsSync(stamp)) return false
+  const [built, time] = readFileSync(stamp, "utf8").split(" ")
+  return (built === kind || built === "package") && Number(time) >= newestInput()
+}
 
 const isAlive = (pid) => {
   try {
@@ -74,7 +79,7 @@ const exclusively = (body) => {
   }
 }
 
-const compile = () => {
+const compile = (kind) => {
   if (!existsSync(path("node_modules", "esbuild"))) {
     console.error("the build needs the development dependencies: run npm ci --ignore-scripts first")
     return false
@@ -83,10 +88,10 @@ const compile = () => {
   rmSync(path("dist"), { recursive: true, force: true })
   rmSync(stamp, { force: true })
   const script = path("scripts", "package", "dist.mjs")
-  const { error, status } = spawnSync(process.execPath, [script], { stdio: ["ignore", 2, 2] })
+  const { error, status } = spawnSync(process.execPath, [script, kind], { stdio: ["ignore", 2, 2] })
   if (error) throw error
   if (status !== 0) return false
-  writeFileSync(stamp, String(newest))
+  writeFileSync(stamp, `${kind} ${newest}`)
   return true
 }
 
@@ -102,13 +107,6 @@ const build = (body) => {
 }
 
 /** Builds if src is newer than dist. Returns false if there were errors, which the compiler has printed. */
-export const ensureBuilt = () => {
-  const isBuilt = isCurrent() || build(() => isCurrent() || compile())
-  // this takes a moment, so a changed page or example needs no whole build
-  if (isBuilt) writeTranslation()
-  return isBuilt
-}
+export const ensureBuilt = (kind = "quick") => isCurrent(kind) || build(() => isCurrent(kind) || compile(kind))
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  process.exitCode = build(compile) && ensureBuilt() ? 0 : 1
-}
+if (import.meta.main) process.exitCode = ensureBuilt("package") ? 0 : 1

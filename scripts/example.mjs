@@ -1,10 +1,8 @@
 // Runs an example with the library from src, without a build: npm run example -- NAME
-// It runs the form for Effect 3, which does not need the packages of Effect 4.
 import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
-import { examplesForEffect3 } from "./package/effect3.mjs"
 import { withInspector } from "./package/inspector.mjs"
 import { aliasesTo } from "./package/manifest.mjs"
 
@@ -25,7 +23,7 @@ if (!names.includes(name)) {
     target: "node26",
     alias: aliasesTo("./src"),
     packages: "external",
-    plugins: [withInspector, examplesForEffect3],
+    plugins: [withInspector],
     logLevel: "error"
   })
   const { status } = spawnSync(process.execPath, ["--input-type=module", "-", ...process.argv.slice(3)], {

@@ -4,11 +4,6 @@ import { existsSync } from "node:fs"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
 import { ensureBuilt, main } from "./build.mjs"
-import { translated } from "./package/effect3.mjs"
-
-/** The checkout has Effect 3, so `check examples/shop/check.ts` reads the translation of that file. */
-const inEffect3 = (word) =>
-  word.replace(/^(\.\/)?(?=examples\/(shop|benchmarks)\/.*\.ts)/, existsSync(translated) ? `./${translated}/` : "$&")
 
 if (!ensureBuilt()) {
   console.error("synod: the build failed, see above")
@@ -18,6 +13,5 @@ if (!ensureBuilt()) {
   process.exitCode = 2
 } else {
   process.argv[1] = main
-  process.argv = process.argv.map(inEffect3)
   await import(pathToFileURL(main).href)
 }

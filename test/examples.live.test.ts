@@ -5,7 +5,6 @@ import { execFile } from "node:child_process"
 import fs from "node:fs"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
-import { examplesForEffect3 } from "../scripts/package/effect3.mjs"
 import { aliasesTo } from "../scripts/package/manifest.mjs"
 import { childFlags } from "./flags.js"
 
@@ -26,7 +25,6 @@ beforeAll(async () => {
     format: "esm",
     target: "node26",
     alias: aliasesTo("./src"),
-    plugins: [examplesForEffect3],
     external: ["fs-native-extensions"],
     // a name that no module of the bundle uses
     banner: {

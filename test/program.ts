@@ -2,16 +2,14 @@
 import { build, type Plugin } from "esbuild"
 import * as path from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
-import { examplesForEffect3 } from "../scripts/package/effect3.mjs"
 import { sourceOf } from "../scripts/package/manifest.mjs"
-import { repository } from "./repository.js"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
 const src = path.join(root, "src", path.sep)
 
 const compiled = (name: string) => ({ path: pathToFileURL(path.join(root, "build/src", name)).href, external: true })
 
-/** The child loads the files that test/compiled.ts has made, so it has the edition of the test. */
+/** The child loads the files that test/compiled.ts has made. */
 const withCompiledSource: Plugin = {
   name: "compiled source",
   setup: ({ onResolve }) => {
@@ -39,7 +37,7 @@ export const programOf = async (file: URL): Promise<string> => {
     target: "node26",
     packages: "external",
     tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
-    plugins: [withCompiledSource, ...root === repository ? [examplesForEffect3] : []],
+    plugins: [withCompiledSource],
     logLevel: "error"
   })
   return outfile

@@ -4,7 +4,7 @@ import { once } from "node:events"
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join, posix } from "node:path"
 import process from "node:process"
-import { root } from "./manifest.mjs"
+import { publicModules, root } from "./manifest.mjs"
 
 const relativeImports = /(?:\bfrom |\bimport\(|^import |^declare module )"(\.[^"]*)\.js"/gm
 
@@ -20,21 +20,22 @@ const withDocumentedOverloads = (text) =>
     return comment + head + members.replaceAll(/(?<!\*\/\n)^(?= {4}[<(])/gm, () => indented)
   })
 
-export const writeDeclarations = async (home, modules, rewrite = (text) => text) => {
-  const all = join(home, "build", "declarations")
+export const writeDeclarations = async () => {
+  const modules = publicModules()
+  const all = join(root, "build", "declarations")
   rmSync(all, { recursive: true, force: true })
   const compiler = join(root, "node_modules", "@typescript", "native", "bin", "tsc")
   const [status] = await once(
-    spawn(process.execPath, [compiler, "-p", "config/tsconfig.build.json"], { cwd: home, stdio: "inherit" }),
+    spawn(process.execPath, [compiler, "-p", "config/tsconfig.build.json"], { cwd: root, stdio: "inherit" }),
     "close"
   )
   if (status !== 0) throw new Error("the compiler could not write the declarations")
   const names = new Set(modules.map(({ source }) => source))
   for (const name of names) {
-    const text = withDocumentedOverloads(rewrite(readFileSync(join(all, `${name}.d.ts`), "utf8")))
+    const text = withDocumentedOverloads(readFileSync(join(all, `${name}.d.ts`), "utf8"))
     const code = text.replaceAll(/^\s*\/?\*.*$/gm, "") // examples have imports too
     for (const [, path] of code.matchAll(relativeImports)) names.add(posix.join(posix.dirname(name), path))
-    const file = join(home, "dist", `${name}.d.ts`)
+    const file = join(root, "dist", `${name}.d.ts`)
     mkdirSync(dirname(file), { recursive: true })
     // no name of such a module is public, so nobody reads its comments
     const isHidden = /^((cluster|durable|services|lab)\/([\w-]+\/)?internal|protocols\/durable-actors)\//.test(name) &&
@@ -45,7 +46,7 @@ export const writeDeclarations = async (home, modules, rewrite = (text) => text)
 
   // for tools that look beside dist/PATH.js instead of reading the exports
   for (const { path, source } of modules.filter((module) => module.path !== module.source)) {
-    const file = join(home, "dist", `${path}.d.ts`)
+    const file = join(root, "dist", `${path}.d.ts`)
     mkdirSync(dirname(file), { recursive: true })
     writeFileSync(file, `export * from "./${posix.relative(posix.dirname(path), source)}.js"\n`)
   }

@@ -8,33 +8,17 @@ import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path"
 import { rollup } from "rollup"
 import { columnIn, compact } from "./compact.mjs"
-import { checkFile, checkOf, withCheck } from "./editionCheck.mjs"
 import { bundleName, bundleSource, isBundle } from "./inspector.mjs"
-import { root } from "./manifest.mjs"
+import { publicModules, root } from "./manifest.mjs"
+import { programs } from "./programs.mjs"
 
-// `home` is the folder with src and dist
-const fileOf = (home, name) => join(home, "src", `${name}.ts`)
-const nameOf = (home, file) => relative(join(home, "src"), file).split(sep).join("/").slice(0, -".ts".length)
+const fileOf = (name) => join(root, "src", `${name}.ts`)
+const nameOf = (file) => relative(join(root, "src"), file).split(sep).join("/").slice(0, -".ts".length)
 
-/**
- * The programs in dist/cli, and their sources. All files of the command are in that one folder, because it starts each
- * thread or process from a file beside the present one.
- */
-const programs = {
-  "cli/main": "src/cli/main.ts",
-  "cli/bankNode": "src/cli/internal/demo/bankNode.ts",
-  "cli/checkWorker": "src/cli/internal/check/checkWorker.ts",
-  "cli/graphThread": "src/cli/internal/graph/graphThread.ts",
-  "cli/seedWorker": "src/cli/internal/simulate/seedWorker.ts",
-  "cli/sortThread": "src/cli/internal/sort/sortThread.ts",
-  // for scripts/kill-rounds.mjs
-  "cli/workload": "src/cli/internal/demo/workload.ts"
-}
+const isOfCommand = (id) => /^(cli\/|server\/(?!client\/))/.test(nameOf(id))
 
-const isOfCommand = (home, id) => /^(cli\/|server\/(?!client\/))/.test(nameOf(home, id))
-
-const write = (home, name, text) => {
-  const file = join(home, "dist", name)
+const write = (name, text) => {
+  const file = join(root, "dist", name)
   mkdirSync(dirname(file), { recursive: true })
   writeFileSync(file, text)
 }
@@ -54,11 +38,11 @@ const separateParts = ["declare", "time", "contract", "http", "input", "gateway"
  * apart. Each folder has up to three files, so that a module loads Effect and Schema only if it needs them. What
  * `synod/durable` does not import is in three more files.
  */
-const filesOf = (home, getModuleInfo) => {
+const filesOf = (getModuleInfo) => {
   const files = new Map()
-  const durable = reached(fileOf(home, "durable"), getModuleInfo)
-  for (const id of reached(fileOf(home, "index"), getModuleInfo)) {
-    const [room, ...rest] = nameOf(home, id).split("/")
+  const durable = reached(fileOf("durable"), getModuleInfo)
+  for (const id of reached(fileOf("index"), getModuleInfo)) {
+    const [room, ...rest] = nameOf(id).split("/")
     if (!isAbsolute(id) || rest.length === 0) continue
     const packages = [...reached(id, getModuleInfo)].filter((other) => !isAbsolute(other))
     const weight = packages.length === 0 ? "pure" : packages.includes("effect/Schema") ? "schema" : "effect"
@@ -94,16 +78,16 @@ const withDirectAccess = (code) => {
  * even an unused one, if the index names it directly. Bundles for browsers cannot resolve those imports at all, so the
  * field `browser` of package.json leaves out the modules that have them.
  */
-const withDroppableNames = (home, index) =>
+const withDroppableNames = (index) =>
   index.replaceAll(/^export (?:\* as (\w+)|\{ (\w+) \}) from .*/gm, (line, module, name = module) => {
-    write(home, `modules/names/${name}.js`, `${line.replace("./", "../")}\n`)
+    write(`modules/names/${name}.js`, `${line.replace("./", "../")}\n`)
     return `export { ${name} } from "./names/${name}.js";`
   })
 
 const { compilerOptions } = JSON.parse(readFileSync(join(root, "config/tsconfig.base.json"), "utf8"))
 
 /** Translates each module that an input reaches. In a joined file, esbuild would rename classes. */
-const plugin = (home, publicFiles) => {
+const plugin = (publicFiles) => {
   const translated = new Map()
   return {
     name: "modules",
@@ -127,16 +111,11 @@ const plugin = (home, publicFiles) => {
       for (const id of ids) {
         const { dynamicallyImportedIds, importedIds } = this.getModuleInfo(id)
         for (const other of [...importedIds, ...dynamicallyImportedIds].filter(isAbsolute)) ids.add(other)
-        const name = nameOf(home, id)
+        const name = nameOf(id)
         const code = translated.get(id)
-        write(home, `modules/${name}.js`, compact(name === "index" ? withDroppableNames(home, code) : code))
+        write(`modules/${name}.js`, compact(name === "index" ? withDroppableNames(code) : code))
       }
     },
-    // the command checks the version of Effect before it links any other file
-    renderDynamicImport: ({ moduleId }) =>
-      moduleId === join(home, programs["cli/main"])
-        ? { left: `import('../${checkFile}').then(() => import(`, right: "))" }
-        : null,
     renderChunk: (code) => ({ code: withFastNamespaces(code), map: null })
   }
 }
@@ -154,19 +133,19 @@ const byLines = ({ file, mappings, sources, version }, code, compacted) => {
   return { version, file, sources, names: [], mappings: encode(lines) }
 }
 
-/** Returns the imports of other packages. `major` is the version of Effect. */
-export const writeLibrary = async (home, modules, major) => {
+export const writeLibrary = async () => {
+  const modules = publicModules()
   const build = await rollup({
     input: {
-      ...Object.fromEntries(modules.map(({ path, source }) => [path, fileOf(home, source)])),
-      ...Object.fromEntries(Object.entries(programs).map(([path, file]) => [path, join(home, file)])),
+      ...Object.fromEntries(modules.map(({ path, source }) => [path, fileOf(source)])),
+      ...Object.fromEntries(Object.entries(programs).map(([path, file]) => [path, join(root, file)])),
       // the inspector is only text, so both forms of the library share one file
-      [`modules/${bundleName}`]: fileOf(home, bundleName)
+      [`modules/${bundleName}`]: fileOf(bundleName)
     },
     external: (id) => !id.startsWith(".") && !isAbsolute(id),
     treeshake: false,
     preserveEntrySignatures: "strict",
-    plugins: [plugin(home, modules.map(({ source }) => fileOf(home, source)))],
+    plugins: [plugin(modules.map(({ source }) => fileOf(source)))],
     onwarn: ({ code, message }) => {
       // some modules have only types; a cycle between the joined files is an error
       if (code !== "CIRCULAR_DEPENDENCY" && code !== "EMPTY_BUNDLE") throw new Error(message)
@@ -174,10 +153,9 @@ export const writeLibrary = async (home, modules, major) => {
   })
   let files
   const { output } = await build.generate({
-    dir: join(home, "dist"),
-    chunkFileNames: ({ moduleIds }) =>
-      `${moduleIds.some((id) => isOfCommand(home, id)) ? "cli" : "internal"}/[name].js`,
-    manualChunks: (id, { getModuleInfo }) => (files ??= filesOf(home, getModuleInfo)).get(id),
+    dir: join(root, "dist"),
+    chunkFileNames: ({ moduleIds }) => `${moduleIds.some((id) => isOfCommand(id)) ? "cli" : "internal"}/[name].js`,
+    manualChunks: (id, { getModuleInfo }) => (files ??= filesOf(getModuleInfo)).get(id),
     onlyExplicitManualChunks: true,
     hoistTransitiveImports: false,
     generatedCode: "es2015",
@@ -185,19 +163,14 @@ export const writeLibrary = async (home, modules, major) => {
     sourcemapExcludeSources: true
   })
   const chunks = output.filter(({ type }) => type === "chunk")
-  write(home, checkFile, checkOf(major))
   for (const { code, fileName, map } of chunks) {
-    if (/const Effect = \S* ?_mergeNamespaces/.test(code)) throw new Error(`${fileName} reads Effect through getters`)
-    const checked = fileName.startsWith("cli/") ? code : withCheck(code, fileName)
-    const compacted = compact(checked)
+    const compacted = compact(code)
     // a file that only passes names on is in no stack trace
-    if (code.split("\n").every((line) => /^((import|export) .*;)?$/.test(line))) write(home, fileName, compacted)
+    if (code.split("\n").every((line) => /^((import|export) .*;)?$/.test(line))) write(fileName, compacted)
     else {
-      write(home, fileName, `${compacted}//# sourceMappingURL=${map.file}.map\n`)
-      write(home, `${fileName}.map`, JSON.stringify(byLines(map, checked, compacted)))
+      write(fileName, `${compacted}//# sourceMappingURL=${map.file}.map\n`)
+      write(`${fileName}.map`, JSON.stringify(byLines(map, code, compacted)))
     }
   }
-  chmodSync(join(home, "dist", "cli", "main.js"), 0o755)
-  const imports = new Set(chunks.flatMap((chunk) => [...chunk.imports, ...chunk.dynamicImports]))
-  return [...imports].filter((id) => !chunks.some(({ fileName }) => fileName === id))
+  chmodSync(join(root, "dist", "cli", "main.js"), 0o755)
 }

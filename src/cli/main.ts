@@ -11,9 +11,13 @@ import { missingPackageIn } from "./internal/process/packages.js"
 // `process` is the global one, because an import of node:process also opens the standard streams
 const words = process.argv.slice(2)
 
-/** Effect is missing, or it has the version of the other edition. */
-const refuse = (error: Error): void => {
-  process.stderr.write(`synod: ${missingPackageIn(error) ?? error.message}\n`)
+/** Effect is missing or too old. */
+const refuse = async (error: Error): Promise<void> => {
+  const effect = await import("effect/Effect").catch(() => undefined)
+  const reason = effect === undefined || "forkChild" in effect
+    ? missingPackageIn(error) ?? error.message
+    : "this command needs Effect 4, but the application has an older version. Upgrade it: npm install effect@4"
+  process.stderr.write(`synod: ${reason}\n`)
   process.exitCode = 2
 }
 

@@ -15,16 +15,13 @@ const compiler = `
   mkdirSync("dist/cli", { recursive: true })
   writeFileSync("dist/cli/main.js", "console.log('the command')")`
 
-/** Stands for the translation of the pages. */
-const translator = `export const translated = "dist/effect3", writeTranslation = () => {}`
-
 /** Returns a function that runs `npm run synod` in a new checkout. */
 const makeCheckout = () => {
   const checkout = mkdtempSync(join(tmpdir(), "synod-progress-"))
   onTestFinished(() => rmSync(checkout, { recursive: true, force: true }))
   const configs = ["base", "src", "build"].map((name) => [`config/tsconfig.${name}.json`, "{}"])
   const others = [["package.json", "{}"], ["src/index.ts", ""], ["node_modules/esbuild/package.json", "{}"]]
-  const builds = [["scripts/package/dist.mjs", compiler], ["scripts/package/effect3.mjs", translator]]
+  const builds = [["scripts/package/dist.mjs", compiler]]
   for (const [file, text] of [...configs, ...others, ...builds]) {
     mkdirSync(dirname(join(checkout, file)), { recursive: true })
     writeFileSync(join(checkout, file), text)

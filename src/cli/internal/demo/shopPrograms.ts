@@ -1,7 +1,4 @@
-/**
- * Compiles examples/shop of this package. Its programs import the installed Synod and Effect, so they run on the
- * edition of the application.
- */
+/** Compiles examples/shop of this package. Its programs import the installed Synod and Effect. */
 import * as Effect from "effect/Effect"
 import { cp, writeFile } from "node:fs/promises"
 import { join } from "node:path"
