@@ -52,11 +52,6 @@ const options = {
   quick: Options.boolean("quick").pipe(
     Options.withDescription("run few operations, only to see that everything works")
   ),
-  effect4: Options.boolean("effect4").pipe(
-    Options.withDescription(
-      "build and measure the edition for Effect 4: pages, headline, baseline, actor, durable or gateway"
-    )
-  ),
   resume: Options.boolean("resume").pipe(
     Options.withDescription("skip the cases that have results of this commit and this machine")
   ),
@@ -126,11 +121,10 @@ export const benchCommand = Command.make(
 
 /** Returns an option that was given, and that only the suites take. */
 const suiteFlagIn = (given: Options.Values<typeof options>): string | undefined => {
-  const { effect4, list, quick, resume, rewrite } = given
+  const { list, quick, resume, rewrite } = given
   const isGiven = {
     list,
     quick,
-    effect4,
     resume,
     rewrite,
     against: given.against.length > 0,

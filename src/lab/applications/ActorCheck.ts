@@ -30,7 +30,7 @@ import type { Type } from "../../actor/declare/internal/types.js"
 import type { Tagged } from "../../actor/internal/types.js"
 import { show } from "../story/text.js"
 import { applicationOf } from "./internal/Application.js"
-import { check, checkAsPromise, promiseOf } from "./internal/check.js"
+import { check, checkAsPromise } from "./internal/check.js"
 import { injected, jsonOf, withOutside } from "./internal/Outside.js"
 import { type Portable, runner } from "./internal/portable.js"
 import type { Options, Report, Table, WithServices } from "./internal/types.js"
@@ -94,8 +94,7 @@ export const mayFail = <A, E, R, Failure = Error>(
   const perhaps = (text: string, message: string, isAtOnce = false): Effect.Effect<void, Failure> =>
     Effect.flatMap(
       withOutside((outside) => outside.choose(["", text], isAtOnce)),
-      (index) =>
-        index === 0 ? Effect.void : Effect.fail(injected(error ?? new Error(message) as Failure, error !== undefined)) // see its default
+      (index) => index === 0 ? Effect.void : Effect.fail(injected(error ?? new Error(message) as Failure)) // see its default
     )
   return Effect.flatMap(
     perhaps("cannot be reached", "no connection"),
@@ -139,10 +138,9 @@ export const notify = <M>(
 ): Effect.Effect<void> => withOutside((outside) => outside.notify(type, id, message as Tagged, options.caller)) // a type has only such messages
 
 /**
- * Runs the Effect of a stub for `async` code. The promise rejects with the error itself, as that of a real client does, while
- * `Effect.runPromise` of Effect 3 would wrap it.
+ * Runs the Effect of a stub for `async` code. The promise rejects with the error itself, as that of a real client does.
  *
  * @since 0.5.0
  * @category stubs
  */
-export const toPromise: <A, E>(effect: Effect.Effect<A, E>) => Promise<A> = promiseOf
+export const toPromise: <A, E>(effect: Effect.Effect<A, E>) => Promise<A> = Effect.runPromise

@@ -118,11 +118,11 @@ const treeOfObject = (value: object, of: (part: unknown) => Value): Value => {
   if (typeof json !== "object" || json === null) return leaf(String(json))
   const kind: unknown = json === value ? undefined : Reflect.get(json, "_id")
   const items = () => Array.from(value as Iterable<unknown>, of) // each of these kinds is iterable
-  if (value instanceof Map || kind === "HashMap" || kind === "SortedMap") {
+  if (value instanceof Map || kind === "HashMap") {
     return { "#map": Array.from(value as Iterable<[unknown, unknown]>, ([key, part]) => [of(key), of(part)]) }
   }
-  if (value instanceof Set || kind === "HashSet" || kind === "SortedSet") return { "#set": items() }
-  if (kind === "Chunk" || kind === "List") return items()
+  if (value instanceof Set || kind === "HashSet") return { "#set": items() }
+  if (kind === "Chunk") return items()
   if (kind === "Duration" || kind === "BigDecimal") return leaf(String(value))
   const tag: unknown = Reflect.get(value, "_tag") ?? (value instanceof Error ? value.name : undefined)
   const hasText = value instanceof Error && Object.hasOwn(value, "message") && value.message !== ""

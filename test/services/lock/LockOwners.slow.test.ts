@@ -5,10 +5,8 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
-import * as MutableRef from "effect/MutableRef"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
-import { fiberIds } from "synod/lab/testing/internal/effectGlobals"
 import type { DistributedLockService, LockOptions } from "synod/services/DistributedLock"
 import { DistributedLock } from "synod/services/DistributedLock"
 import * as OldEffect from "../../old/Effect.js"
@@ -232,10 +230,11 @@ for (const [ground, service] of grounds) {
     type Work = Effect.Effect<unknown, unknown>
     const forked = (work: Work): Work => Effect.flatMap(Effect.forkChild(work), Fiber.join)
     /** As a text, the id of this fiber is greater than those of all later ones. */
-    const early = (work: Work): Work => {
-      const setIds = (id: number) => Effect.sync(() => MutableRef.getAndSet(fiberIds, id))
-      return Effect.acquireUseRelease(setIds(9e8), () => forked(Effect.andThen(setIds(1e9), work)), setIds)
-    }
+    const early = (work: Work): Work =>
+      forked(Effect.withFiber((fiber) => {
+        Object.assign(fiber, { id: 9e8 })
+        return work
+      }))
     const bodies: Record<string, (locks: DistributedLockService, work: Work) => Work> = {
       "a fiber that has entered again": ({ withLock }, work) => withLock("a")(() => forked(withLock("a")(() => work))),
       "an owner with a name": ({ withLock }, work) => withLock("a", { owner: "one/two" })(() => work),

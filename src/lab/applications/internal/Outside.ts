@@ -47,23 +47,17 @@ export const jsonOf = (table: string, value: unknown): string | undefined =>
     throw new TypeError(`the table ${table} holds only JSON, and ${key === "" ? "this value" : key} is ${String(own)}`)
   })
 
-const injections = new WeakMap<object, boolean>()
+const injections = new WeakSet<object>()
 
-/** Marks the error of a stub as one that the check has caused. It `isOwn` if the user has given it. */
-export const injected = <E>(error: E, isOwn = false): E => {
-  if (typeof error === "object" && error !== null) injections.set(error, isOwn)
+/** Marks the error of a stub as one that the check has caused. */
+export const injected = <E>(error: E): E => {
+  if (typeof error === "object" && error !== null) injections.add(error)
   return error
 }
 
-/** On Effect 3, `Effect.runPromise` rejects with a wrapper that has its Cause here. */
-const causeOfRejection = Symbol.for("effect/Runtime/FiberFailure/Cause")
-
-export const wrapsOwnError = (rejection: unknown): boolean =>
-  chainOf({ cause: Object(rejection)[causeOfRejection] }).some((one) => injections.get(Object(one)) === true)
-
 /** Whether an error is a fault, or has its own claim. Code that passes it on has no bug, unlike code that reuses a key. */
 export const isPassedOn = (error: unknown): boolean =>
-  chainOf(error).flatMap((one) => chainOf({ cause: Object(one)[causeOfRejection] ?? one })).some((one) =>
+  chainOf(error).some((one) =>
     injections.has(Object(one)) || one instanceof OutcomeUnknown || one instanceof StepFailed ||
     (one instanceof Refused && ["Unreachable", "Deadlock", "Overloaded"].includes(one.reason))
   )

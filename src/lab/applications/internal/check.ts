@@ -1,5 +1,4 @@
 /** Runs a check for `ActorCheck.run`, `it.check` and `synod check`. */
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Microtask from "../../../fibers/Microtask.js"
@@ -41,12 +40,8 @@ const decideInNextTurn = (application: Application, prepared: Prepared) =>
     })
   })
 
-/** True within `Effect.runSync`, which cannot wait for a turn. The two editions mark its Scheduler differently. */
-const isSynchronous = (): boolean => {
-  const fiber = Object(Fiber.getCurrent())
-  const scheduler = Object(fiber.currentScheduler ?? fiber.cache?.scheduler)
-  return scheduler.deferred === false || scheduler.executionMode === "sync"
-}
+/** True within `Effect.runSync`, which cannot wait for a turn. */
+const isSynchronous = (): boolean => Fiber.getCurrent()?.cache.scheduler.executionMode === "sync"
 
 export const check = <R, P>(options: Options<R, P>): Effect.Effect<Checked> =>
   Effect.scoped(Effect.gen(function*() {
@@ -55,10 +50,4 @@ export const check = <R, P>(options: Options<R, P>): Effect.Effect<Checked> =>
     return isSynchronous() ? decide(application, prepared) : yield* decideInNextTurn(application, prepared)
   }))
 
-export const promiseOf = async <A, E>(effect: Effect.Effect<A, E>): Promise<A> => {
-  const exit = await Effect.runPromiseExit(effect)
-  if (exit._tag === "Failure") throw Cause.squash(exit.cause)
-  return exit.value
-}
-
-export const checkAsPromise = <R, P>(options: Options<R, P>): Promise<Checked> => promiseOf(check(options))
+export const checkAsPromise = <R, P>(options: Options<R, P>): Promise<Checked> => Effect.runPromise(check(options))

@@ -1,11 +1,10 @@
 /** Checks a definition and the options of a run. Each refusal is a `RangeError` that names the field and the remedy. */
-import type * as Duration from "effect/Duration"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { inspect } from "node:util"
 import type { Vocabulary } from "../../../core/Protocol.js"
 import { clampedMillis } from "../../../fibers/clamping.js"
-import * as OldDuration from "../../../old/Duration.js"
 import type { Fault, Load, OfBroadcast, OfLayer, Variant, WithVariants } from "./definition.js"
 import { maxInFlight } from "./generator.js"
 import { ofProtocol } from "./protocolNode.js"
@@ -136,9 +135,8 @@ export const checkFaultsFit = (faults: ReadonlyArray<Fault>, durationMillis: num
 const maxMillis = 7 * 24 * 3_600_000
 
 export const millisOf = (field: string, input: Duration.Input, least: number): number => {
-  const decoded = OldDuration.decodeUnknown(input)
-  const isNegative = typeof input === "number" && !(input >= 0)
-  const millis = decoded._tag === "None" || isNegative ? Number.NaN : clampedMillis(decoded.value)
+  const decoded = Duration.fromInput(input)
+  const millis = decoded._tag === "None" || Number.isNaN(input) ? Number.NaN : Duration.toMillis(decoded.value)
   const wanted = `a duration from ${least} ms to a week, such as "2 seconds"`
   expect(millis >= least && millis <= maxMillis, field, wanted, input)
   return millis

@@ -7,7 +7,7 @@
  * sets of P. Godefroid, "Partial-Order Methods for the Verification of Concurrent Systems", 1996.
  *
  * Two kinds of turns begin without a task, and run at once unless they are delayed. A fiber that has started or woken
- * another one begins a new turn, because the other one could send first. And Effect 4 starts and resumes fibers on the
+ * another one begins a new turn, because the other one could send first. And Effect starts and resumes fibers on the
  * stack of other code, so such a fiber has its turn within the turn of that code.
  *
  * Before it sends, a turn can change what other fibers do, as by taking from a `Queue` or completing a `Deferred`. So the

@@ -7,7 +7,6 @@
  */
 import type * as Cause from "effect/Cause"
 import type * as Fiber from "effect/Fiber"
-import * as MutableRef from "effect/MutableRef"
 import { createHook } from "node:async_hooks"
 import { createHash } from "node:crypto"
 import { syncBuiltinESMExports } from "node:module"
@@ -21,7 +20,6 @@ import { sockets } from "../../../network/internal/tcp/sockets.js"
 import { Crash } from "../../../node/internal/Incarnation.js"
 import { caught } from "../../../services/consensus/internal/replica/caught.js"
 import { nodeFileSystem } from "../../../storage/internal/FileSystem.js"
-import { fiberIds, generator, globalScope, hashes } from "./effectGlobals.js"
 import { replaceTimers } from "./nodeTimers.js"
 import type { Cancellable } from "./Timers.js"
 
@@ -33,10 +31,6 @@ export interface World {
   readonly monotonic: () => number
   /** Returns an integer in [0, 2^32). */
   readonly random: () => number
-  /** Returns a number in [0, 1) for the default `Random` of Effect. */
-  readonly fraction: () => number
-  /** Returns the hash of an object that Effect compares by identity. */
-  readonly hash: () => number
   /** `origin` is the callback of the program, or the fiber that sleeps. */
   readonly after: (millis: number, run: () => void, origin: unknown) => Cancellable
   /** Returns a microtask that belongs to the process that creates it. */
@@ -68,21 +62,11 @@ export const microtask: (run: () => void) => void = globalThis.queueMicrotask
 
 let world: World | undefined
 
-/** Programs put ids into names and messages, so each run counts from the same one. */
-const firstFiberId = 1_000_000
-let outside = { fiberId: 0, roots: new Set<unknown>() }
-
 /** Sets the current simulation. `undefined` restores the behaviour of the process. */
 export const enter = (next: World | undefined): void => {
-  if (world === undefined) outside = { fiberId: MutableRef.get(fiberIds), roots: globalScope().roots }
-  MutableRef.set(fiberIds, next === undefined ? outside.fiberId : firstFiberId)
-  globalScope().roots = next === undefined ? outside.roots : new Set()
   numbered.clear()
   world = next
 }
-
-/** Returns a number that grows by one with each new fiber. */
-export const fiberCount = (): number => fiberIds.current
 
 /** Returns the current simulation. */
 export const current = (): World | undefined => world
@@ -134,7 +118,7 @@ class Handle {
   }
 }
 
-/** The longest delay of a JavaScript timer. `Effect.never` sets an interval of this length while a fiber waits. */
+/** The longest delay of a JavaScript timer. An interval of this length only keeps a process alive, and never fires here. */
 const never = 2 ** 31 - 1
 
 type Callback = (...args: ReadonlyArray<unknown>) => void
@@ -329,15 +313,6 @@ const formatting = (real: Format): Format =>
     return real.call(this, date)
   }
 
-/**
- * Effect draws the hash of a plain object from `Math.random` at its first use, which may be in an earlier run. These
- * hashes have a stream of their own, so that they do not shift the random numbers of the program.
- */
-const hashed = (real: (key: object) => boolean) => (key: object): boolean => {
-  if (world !== undefined && !real.call(hashes, key)) hashes.set(key, world.hash())
-  return real.call(hashes, key)
-}
-
 const refused = (resource: string) => (real: Callback): Callback => (...args) =>
   world === undefined ? real(...args) : world.refuse(resource)
 
@@ -396,8 +371,6 @@ const replaceAll = (): ReadonlyArray<() => void> => {
     replace(process, "uptime", (real: () => number) => () => world === undefined ? real() : world.monotonic() / 1_000),
     replace(process, "nextTick", tick(queueMicrotask)),
     replace(Math, "random", (real: () => number) => () => world === undefined ? real() : world.random() / 0x100000000),
-    replace(generator, "number", (real: () => number) => () => world?.fraction() ?? real.call(generator)),
-    replace(hashes, "has", hashed),
     replace(crypto, "randomUUID", uuid(crypto)),
     replace(crypto, "getRandomValues", fill(crypto)),
     replace(crypto.subtle, "digest", digest(crypto.subtle)),

@@ -8,7 +8,6 @@ import type { References } from "../../../actor/internal/fiber.js"
 import type { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import type { Process } from "./Process.js"
-import { paces } from "./scheduling.js"
 import type { Entry, Transcript } from "./Transcript.js"
 
 /** A ready task: a fiber, the dispatcher of an actor system, or the next message of one actor. */
@@ -28,7 +27,7 @@ export interface Order {
   /** Returns the maximum number of Effect operations in the turn of the last task. */
   readonly quota: () => number
   /**
-   * Returns that number for a fiber that continues on the stack of other code, as in Effect 4. With 0 it becomes a ready
+   * Returns that number for a fiber that continues on the stack of other code. With 0 it becomes a ready
    * task instead. Defaults to `quota`.
    */
   readonly nestedQuota?: (fiber: Fiber.Fiber<unknown, unknown>) => number
@@ -61,7 +60,7 @@ export interface Search {
   readonly isBlocked: (ready: Ring<Task>) => boolean
   /** Takes a message of the network that is due, or the end of a sync. */
   readonly transmit: (link: string, text: string, deliver: () => void) => void
-  /** Runs a fiber that continues on the stack of other code, as in Effect 4. With a quota of 0 it becomes a ready task. */
+  /** Runs a fiber that continues on the stack of other code. With a quota of 0 it becomes a ready task. */
   readonly nest: <A>(fiber: Fiber.Fiber<unknown, unknown>, run: (quota: number) => A) => A
   /** Called for each task that becomes ready. Returns whether the search keeps it for later. */
   readonly hold: (task: Task) => boolean
@@ -92,6 +91,9 @@ export const operations = (cut: number): number => cut === 0 ? stock : cut + 1
 
 /** The next task is one of this number of tasks that have waited longest. */
 export const window = 64
+
+/** Each run draws one of these as the limit for the operations of a shortened turn. */
+const paces = [0, 4, 8, 16, 64]
 
 /** Chooses any ready task, and sometimes ends its turn between two operations. */
 export const random = (choice: Choice): Required<Pick<Order, "next" | "quota" | "nestedQuota">> => {

@@ -57,7 +57,6 @@ export class Roster {
   private reasonOf(fiber: AnyFiber): string {
     if (fiber.getRef(currentProcess)?.isAsleep(fiber) === true) return "the end of a sleep"
     const ids = new Set(blockersOf(fiber))
-    ids.delete(fiber.id) // a fiber that takes from a queue creates the Deferred for which it waits
     const others = [...this.numbers.keys()].filter((other) => ids.has(other.id)).map((other) => this.nameOf(other))
     return obstacleOf(fiber, others)
   }

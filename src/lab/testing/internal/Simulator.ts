@@ -26,7 +26,6 @@ import { clampedMillis } from "../../../fibers/clamping.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as Clocks from "../../../time/Clocks.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
-import { Coordinators, isIndirect } from "./Coordinators.js"
 import {
   assertionIn,
   defectsOf,
@@ -48,7 +47,7 @@ import { type Order, type Search, type Stage, type Steering, stock, type Task } 
 import { currentProcess, type MachineClock, Process } from "./Process.js"
 import { collectRejections } from "./rejections.js"
 import { Roster } from "./Roster.js"
-import { type Driver, isDriven, isYield, refIn, start, watchFibers } from "./scheduling.js"
+import { type Driver, isDriven, start, watchFibers } from "./scheduling.js"
 import { chainOf, explanation } from "./story.js"
 import type { FaultKind, Tally } from "./Tally.js"
 import { type Cancellable, Timers } from "./Timers.js"
@@ -98,13 +97,6 @@ const logged = 2
  * error is reported.
  */
 const grace = 20
-
-/**
- * The result of `shouldYield` for a fiber that must yield, although its type requires a priority. Setting a priority
- * costs a fiber eight operations when it continues. Most shortened turns would end within these: no race was found in
- * 1,000 runs.
- */
-const noPriority = undefined as unknown as number
 
 const unhandled = "Fiber terminated with an unhandled error"
 
@@ -163,7 +155,6 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** The counted turns when time last advanced. */
   private movedAt = 0
   private readonly fibers = new Roster()
-  private readonly coordinators = new Coordinators()
   private readonly jobs = new Jobs()
   private readonly refused = new Set<string>()
   /** The unsettled promises for which fibers have begun to wait, with that time. */
@@ -176,14 +167,10 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** They are printed after the run, because output needs the real event loop. */
   private readonly doubts = new Set<string>()
   private readonly prng: Prng.Prng
-  private readonly hashes: Prng.Prng
-  private readonly fractions: Prng.Prng
   private readonly stalls: Choice
   private readonly held = process.getActiveResourcesInfo()
   /** The maximum number of operations in the current turn. */
   private quota = 0
-  /** The count of fibers before the last operation of a turn. */
-  private fibersBeforeCut = 0
   private instant = 0
   private stirs = false
   /** How often in a row the run has waited for microtasks, and the process of the last reaction to a promise. */
@@ -213,8 +200,6 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     private readonly onEnd: (exit: Exit.Exit<A, E | SimulationError>) => void
   ) {
     this.prng = Prng.make(setup.seed, "program")
-    this.hashes = Prng.make(setup.seed, "hashes")
-    this.fractions = Prng.make(setup.seed, "fractions")
     this.stalls = setup.choice.fork("stalls")
     this.maxTurns = setup.maxTurns ?? maxTurns
     this.warnings = setup.warnings
@@ -270,31 +255,19 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
 
   // ---- Scheduler: called by Effect
 
-  shouldYield(fiber: Fiber.Fiber<unknown, unknown>): number | false {
-    if (fiber !== this.admitted && !this.admit(fiber)) return noPriority
-    if (fiber.currentOpCount < this.quota) return this.search?.mustYield(fiber) === true ? noPriority : false
-    if (fiber.currentOpCount === this.quota) {
-      this.fibersBeforeCut = Globals.fiberCount()
-      return false
-    }
-    if (fiber.currentOpCount === this.quota + 1 && this.isStartingRace) return false
-    // where ranks decide, each fiber that Effect 4 would run at once waits for its turn. That is nothing to tell
-    if (this.quota === 0 && this.steering?.isActive === true) return noPriority
+  shouldYield(fiber: Fiber.Fiber<unknown, unknown>): boolean {
+    if (fiber !== this.admitted && !this.admit(fiber)) return true
+    if (fiber.currentOpCount < this.quota) return this.search?.mustYield(fiber) === true
+    if (fiber.currentOpCount === this.quota) return false
+    // where ranks decide, each fiber that Effect would run at once waits for its turn. That is nothing to tell
+    if (this.quota === 0 && this.steering?.isActive === true) return true
     this.tell(fiber, "cut", () => `is put aside after ${fiber.currentOpCount - 1} operations`)
-    return noPriority
+    return true
   }
 
   /** Called by `actor/internal/shortPath`. A systematic search can end a turn at any operation. */
   hasWholeTurn(fiber: Fiber.Fiber<unknown, unknown>): boolean {
     return this.quota >= stock && this.search === undefined && Globals.current() === this && this.admit(fiber)
-  }
-
-  /**
-   * A race creates its two fibers in one operation, and starts them in the next. If it is interrupted in between, Effect
-   * waits for them forever. No program can avoid that, so no turn ends there.
-   */
-  private get isStartingRace(): boolean {
-    return this.quota > 0 && Globals.fiberCount() === this.fibersBeforeCut + 2
   }
 
   /** A fiber can start on the stack of other code. It must yield if that code belongs to another process. */
@@ -306,22 +279,19 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     return true
   }
 
-  scheduleTask(run: () => void, _priority: number, fiber?: Fiber.Fiber<unknown, unknown>): void {
-    if (fiber !== undefined && isIndirect(run, fiber)) {
-      if (this.coordinators.add(Fiber.getCurrent(), fiber)) this.endTurn()
-    }
-    if (fiber === undefined || this.clusters === 0) return this.schedule({ run, fiber, process: this.process })
+  scheduleTask(run: () => void, fiber: Fiber.Fiber<unknown, unknown>): void {
+    if (this.clusters === 0) return this.schedule({ run, fiber, process: this.process })
     const process = fiber.getRef(currentProcess)
     process?.adopt(fiber)
     this.schedule({ run, fiber, process })
   }
 
-  /** Effect 4 wakes those who wait for a queue, a latch or a permit in a task. They may belong to any process. */
+  /** Effect wakes those who wait for a queue, a latch or a permit in a task. They may belong to any process. */
   scheduleWakeUp(run: () => void): void {
     this.schedule({ run, fiber: undefined, process: undefined })
   }
 
-  /** Effect 4 also runs a fiber on the stack of the code that starts or resumes it. That is a turn of its own. */
+  /** Effect also runs a fiber on the stack of the code that starts or resumes it. That is a turn of its own. */
   runFiber<B>(fiber: Fiber.Fiber<unknown, unknown>, run: () => B): B {
     if (fiber === this.owner) {
       this.owner = undefined
@@ -485,7 +455,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   // ---- Stage: called by a systematic search
 
   readonly soon: Stage["soon"] = (run, references) =>
-    this.schedule({ run, fiber: undefined, process: references && refIn(references, currentProcess) })
+    this.schedule({ run, fiber: undefined, process: references && Context.get(references, currentProcess) })
 
   readonly endTurn = (): void => {
     this.quota = 0
@@ -514,9 +484,6 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly now = (): number => this.process?.clock.timeOfDay ?? this.timers.now
   readonly monotonic = (): number => this.process?.monotonic ?? this.timers.now
   readonly random = (): number => this.prng.next()
-  /** It has 53 bits, because Effect takes its integers from the lowest ones. */
-  readonly fraction = (): number => (this.fractions.next() * 2 ** 21 + (this.fractions.next() >>> 11)) / 2 ** 53
-  readonly hash = (): number => this.hashes.next() >> 2
   readonly after = (millis: number, run: () => void, origin: unknown): Cancellable =>
     this.process?.after(millis, run, origin) ?? this.timers.after(millis, run)
   readonly onSettled = (promise: Promise<unknown> & Owned): void => {
@@ -584,7 +551,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     else process.onDefect(cause, `it has logged "${textOf(message)}"`)
   }
   readonly onCrash = ({ inherited, path }: Cell, cause: Cause.Cause<unknown>): void => {
-    const process = refIn(inherited, currentProcess) ?? this.process
+    const process = Context.get(inherited, currentProcess) ?? this.process
     this.addFailures(cause, process, { source: `the actor ${path} has crashed`, isFinal: true })
   }
   /** Applications and Synod's services call `crash` too. In a node, only the fiber of `run` belongs to the test. */
@@ -677,7 +644,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   private turn(): void {
     if (this.steering?.isActive !== true) this.instant++
     const task = this.setup.order.next(this.ready)
-    if (task === undefined || this.coordinators.hold(task) || this.stall(task)) return
+    if (task === undefined || this.stall(task)) return
     const { fiber, process } = task
     if (process?.isRunning === false) return process.enter(() => this.ready.push(task))
     this.quota = this.setup.order.quota()
@@ -690,10 +657,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     if (task.actor !== undefined && process !== undefined) this.moments.add("handle", process.name)
     this.owner = undefined
     this.switchTo(undefined)
-    if (fiber === undefined) return
-    if (fiber.pollUnsafe() !== undefined) this.fibers.forget(fiber)
-    const released = this.coordinators.release(fiber)
-    if (released !== undefined) this.ready.push(released)
+    if (fiber?.pollUnsafe() !== undefined) this.fibers.forget(fiber)
   }
 
   private stall(task: Task): boolean {
@@ -749,7 +713,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     const all = this.resources()
     const resources = all.filter((name) => !harmless.has(name))
     Globals.enter(undefined)
-    if (this.clusters > 0 && all.includes("Timeout") && Exit.isFailure(exit) && !(exit.cause.reasons.length === 0)) {
+    if (this.clusters > 0 && all.includes("Timeout") && Exit.isFailure(exit) && exit.cause.reasons.length > 0) {
       // it may be a timer of the test runner, so it only adds to a failure
       const escape = new Escape({ resources: ["Timeout"], wokenBy: undefined })
       exit = Exit.failCause(Cause.combine(exit.cause, Cause.fail(escape)))
@@ -825,7 +789,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     if (this.isOver) return
     const cause = Exit.isFailure(exit) ? exit.cause : Cause.empty
     // a search gives up a run with an empty cause, and its test had no chance to see what it expects
-    if (Exit.isSuccess(exit) || !(cause.reasons.length === 0)) this.judge(cause)
+    if (Exit.isSuccess(exit) || cause.reasons.length > 0) this.judge(cause)
     const { clusters, faults, steering, turns } = this
     this.setup.tally?.add({ member: steering?.name, turns, hasNodes: clusters > 0, faults })
     this.abandon()
@@ -849,8 +813,9 @@ const clock = ({ after, monotonic, now }: Globals.World): Clock.Clock =>
   Clocks.make(
     now,
     () => BigInt(monotonic()) * 1_000_000n,
+    // `repeat` and `retry` sleep for no time between two runs. As timers, they would keep all later timers from firing
     (duration) =>
-      isYield(clampedMillis(duration)) ? Microtask.yieldNow : Microtask.callback<void>((resume) => {
+      clampedMillis(duration) === 0 ? Microtask.yieldNow : Microtask.callback<void>((resume) => {
         const timer = after(clampedMillis(duration), () => resume(Effect.void), Fiber.getCurrent())
         return Effect.sync(() => void timer.cancel())
       })

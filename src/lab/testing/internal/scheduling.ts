@@ -1,5 +1,5 @@
 /**
- * A task of Effect 4 does not name its fiber, and fibers start and resume each other without any task. So the
+ * A task of Effect does not name its fiber, and fibers start and resume each other without any task. So the
  * simulation watches two methods of all fibers.
  */
 import type * as Cause from "effect/Cause"
@@ -28,15 +28,12 @@ type Wait = (this: { readonly register: Register }, fiber: { readonly _yielded: 
 
 /** What Effect calls. */
 export interface Driver {
-  readonly shouldYield: (fiber: AnyFiber) => number | false
-  readonly scheduleTask: (run: () => void, priority: number, fiber?: AnyFiber) => void
+  readonly shouldYield: (fiber: AnyFiber) => boolean
+  readonly scheduleTask: (run: () => void, fiber: AnyFiber) => void
   readonly hasWholeTurn?: (fiber: AnyFiber) => boolean
   readonly scheduleWakeUp: (run: () => void) => void
   readonly runFiber: <A>(fiber: AnyFiber, run: () => A) => A
 }
-
-/** Effect 4 needs fewer operations for the same program. */
-export const paces = [0, 4, 8, 16, 64]
 
 /** The fiber whose continuation is being scheduled. */
 let yielding: AnyFiber | undefined
@@ -53,7 +50,7 @@ class Control implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher, Sup
   constructor(readonly driver: Driver) {}
 
   shouldYield(fiber: AnyFiber): boolean {
-    return this.driver.shouldYield(fiber) !== false
+    return this.driver.shouldYield(fiber)
   }
 
   hasWholeTurn(fiber: AnyFiber): boolean {
@@ -64,10 +61,10 @@ class Control implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher, Sup
     return this
   }
 
-  /** `edition/resumption` names the fiber. */
-  scheduleTask(run: () => void, priority: number, fiber = yielding): void {
+  /** `fibers/resumption` names the fiber. */
+  scheduleTask(run: () => void, _priority: number, fiber = yielding): void {
     if (fiber === undefined) this.driver.scheduleWakeUp(run)
-    else this.driver.scheduleTask(run, priority, fiber)
+    else this.driver.scheduleTask(run, fiber)
   }
 
   flush(): void {}
@@ -197,14 +194,7 @@ export const start = <A, E>(
 export const isDriven = ({ cache: { preventYield, scheduler } }: AnyFiber, driver: Driver): boolean =>
   scheduler instanceof Control && scheduler.driver === driver && !preventYield
 
-/** `repeat` and `retry` sleep for no time between two runs. As timers, they would keep all later timers from firing. */
-export const isYield = (millis: number): boolean => millis <= 0
-
-/** Returns the value of a FiberRef for the fibers that start with these references. */
-export const refIn = <A>(references: Context.Context<never>, ref: Context.Reference<A>): A =>
-  Context.get(references, ref)
-
-/** A Deferred of Effect 4 does not know its creator. */
+/** Returns the ids of the fibers whose end a fiber waits for. */
 export const blockersOf = (fiber: AnyFiber): Iterable<number> => {
   const blockedOn = blockers.get(fiber)
   return [...Predicate.isIterable(blockedOn) ? blockedOn : [blockedOn]].filter(Fiber.isFiber).map(({ id }) => id)

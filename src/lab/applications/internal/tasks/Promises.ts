@@ -4,7 +4,6 @@
  */
 import process from "node:process"
 import * as Globals from "../../../testing/internal/Globals.js"
-import { wrapsOwnError } from "../Outside.js"
 
 /** Node.js has no documented way to do this. `canRunMicrotasks` tests that this one works. */
 const runMicrotasks = (): void => Reflect.get(process, "_tickCallback")?.()
@@ -41,8 +40,6 @@ export const curfew = { at: Infinity }
 const longChain = 100
 
 export class Promises {
-  /** True if `Effect.runPromise` has wrapped an error that the code around it may look for. */
-  hasWrappedError = false
   private chain = 0
   private readonly handled = new WeakSet<object>()
   private readonly rejections = new Map<object, unknown>()
@@ -64,7 +61,6 @@ export class Promises {
   settle(): void {
     this.chain = 0
     runMicrotasks()
-    this.hasWrappedError ||= [...this.rejections.values()].some(wrapsOwnError)
     const unhandled = [...this.rejections].find(([promise]) => !this.handled.has(promise))
     this.rejections.clear()
     if (unhandled !== undefined) throw unhandled[1]

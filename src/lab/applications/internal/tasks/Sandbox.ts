@@ -132,9 +132,9 @@ export class Sandbox implements Driver {
     })
   }
 
-  shouldYield(): number | false {
+  shouldYield(): boolean {
     if (++this.operations === maxOperations) this.refuse("computes without an end. End its loop")
-    return this.isHalted ? 0 : false
+    return this.isHalted
   }
 
   scheduleTask(run: () => void): void {
@@ -284,9 +284,6 @@ export class Sandbox implements Driver {
   private drive(): void {
     for (let fired = 0, slept = 0; !this.isHalted;) {
       if (this.ready.length === 0) this.promises?.settle()
-      if (this.promises?.hasWrappedError === true) {
-        this.refuse("gets the error of a stub inside a FiberFailure. Run that stub with ActorCheck.toPromise")
-      }
       if (this.isHalted) return
       if (this.ready.length === 0 && this.yielded.size > 0) this.ready.push([...this.yielded][0]!)
       if (this.ready.length === 0 && this.settling.size > 0) this.ready.push([...this.settling][0]!)

@@ -246,7 +246,10 @@ export const borrow = Globals.shared(() => {
   const refuse = (sources: Sources) => sources.refuse()
   const restore = [
     Globals.borrow(),
-    ...borrowForEffect(),
+    ...borrowForEffect(() => {
+      const world = Globals.current()
+      return world instanceof Sources ? world.hash : undefined
+    }),
     syncBuiltinESMExports,
     ...[...originals.values()].filter(({ kind }) => kind === "I/O").map(refuseFiles),
     ...calendar.map((key) => watchCalendar(Date.prototype, key)),

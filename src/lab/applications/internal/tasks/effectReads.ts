@@ -1,5 +1,5 @@
 /**
- * Most functions of Effect 4 that read time or chance have no names. So samples of them run once, and show their
+ * Most functions of Effect that read time or chance have no names. So samples of them run once, and show their
  * positions. A read from another position counts as the user's.
  */
 import * as Clock from "effect/Clock"
@@ -86,14 +86,17 @@ const floor = (value: number): number => {
   return chance.below(value)
 }
 
-/** Replaces the globals that Effect itself uses, and returns the functions that restore them. */
-export const borrowForEffect = (): ReadonlyArray<() => void> => {
+/**
+ * Replaces the globals that Effect itself uses, and returns the functions that restore them.
+ * `hashes` returns the source of the running task's hashes.
+ */
+export const borrowForEffect = (hashes: () => (() => number) | undefined): ReadonlyArray<() => void> => {
   if (purposes.size === 0) runSamples()
   return [
     Globals.replace<typeof floor>(Math, "floor", () => floor),
     Globals.replace<() => number>(Math, "random", (real) => () => {
-      const world = Globals.current()
-      return world !== undefined && purposes.get(position()) === "hash" ? world.hash() / 2 ** 32 : real()
+      const hash = hashes()
+      return hash !== undefined && purposes.get(position()) === "hash" ? hash() / 2 ** 32 : real()
     })
   ]
 }

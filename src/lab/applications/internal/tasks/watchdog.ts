@@ -7,8 +7,8 @@ import * as Globals from "../../../testing/internal/Globals.js"
 import { curfew, leaveReaction, realMillis } from "./Promises.js"
 import { Sources } from "./Sources.js"
 
-/** Where Effect 3 and 4 keep the running fiber. */
-const fiberKeys = ["effect/FiberCurrent", "~effect/Fiber/currentFiber"]
+/** Where Effect keeps the running fiber. */
+const fiberKey = "~effect/Fiber/currentFiber"
 
 let runner: { readonly script: Script; readonly context: Context } | undefined
 
@@ -25,7 +25,7 @@ const makeRunner = (): NonNullable<typeof runner> => {
 /** Returns the result of `run`, or after `millis` that of `onLate`, which gets the task or the claim that was running. */
 export const within = <A>(millis: number, run: () => A, onLate: (place: string | undefined) => A): A => {
   const { context, script } = runner ??= makeRunner()
-  const fibers = fiberKeys.map((key): unknown => Reflect.get(globalThis, key))
+  const fiber: unknown = Reflect.get(globalThis, fiberKey)
   const [{ prepareStackTrace, stackTraceLimit }, asyncId] = [Error, executionAsyncId()]
   // Node.js aborts if a scope is never left. A task needs none, because it shares its promises and timers with no other
   const restore = Globals.replace<AsyncResource["runInAsyncScope"]>(
@@ -42,7 +42,7 @@ export const within = <A>(millis: number, run: () => A, onLate: (place: string |
     if (Object(error).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error
     const world = Globals.current()
     Globals.enter(undefined)
-    fiberKeys.forEach((key, i) => key in globalThis && Reflect.set(globalThis, key, fibers[i]))
+    Reflect.set(globalThis, fiberKey, fiber)
     Object.assign(Error, { prepareStackTrace, stackTraceLimit })
     if (executionAsyncId() !== asyncId) leaveReaction()
     return onLate(world instanceof Sources ? world.sandbox.place : undefined)

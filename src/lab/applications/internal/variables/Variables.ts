@@ -19,7 +19,7 @@ const maxHolders = 8
 export const opaque = new WeakSet<object>([console])
 
 const kindOfEffect = (names: string) => new RegExp(`\\beffect/(\\w+/)?(${names})\\b`)
-const machinery = kindOfEffect("Fiber|FiberRefs|Scope|Metric|Logger|MemoMap|ManagedRuntime")
+const machinery = kindOfEffect("Fiber|Scope|Metric|Logger|MemoMap|ManagedRuntime")
 /** These are immutable, but fill caches. A Schema does so in all its parts. */
 const lazy = kindOfEffect("Chunk|DateTime|BigDecimal|Context|Cron")
 const schema = kindOfEffect("Schema")
@@ -28,7 +28,7 @@ const schema = kindOfEffect("Schema")
 const hidesThis = (source: string): boolean =>
   /^(\(|[\w$]+\s*=>)/.test(source) && /\bthis\.[#\w]/.test(source) && !/\b(class|function)\b/.test(source)
 
-/** On Effect 4, the methods of a workflow hide it in that way. It never changes, and its layer leads to its functions. */
+/** The methods of a workflow hide it in that way. It never changes, and its layer leads to its functions. */
 const workflows = /[/\\]effect[/\\]dist[/\\]workflow[/\\]Workflow\.js$/
 
 const refPrototype: object = Object.getPrototypeOf(Effect.runSync(Ref.make(0)))

@@ -92,7 +92,7 @@ export class Observer implements Narrator {
   private readonly busy = new Set<Actor>()
   /** The calls that have no result yet. */
   private readonly calls = new Map<Ask, Send>()
-  /** The actor whose code is on the stack. Effect 4 may run another fiber on top of it. */
+  /** The actor whose code is on the stack. Effect may run another fiber on top of it. */
   private running: { readonly actor: Actor; readonly fiber: AnyFiber | undefined } | undefined
   /** Counts the notes, and all else that the story tells. */
   private events = 0

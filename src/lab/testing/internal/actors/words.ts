@@ -1,5 +1,6 @@
 /** The words for the actors, results and errors of a run. */
 import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
 import type { DeadLetterReason } from "../../../../actor/DeadLetters.js"
 import type { Cell } from "../../../../actor/internal/Cell.js"
 import { streamMark } from "../../../../actor/internal/Envelope.js"
@@ -8,7 +9,6 @@ import type { Tagged } from "../../../../actor/internal/types.js"
 import type { Mark } from "../../../story/marks.js"
 import { changesBetween, plain, show, type Snapshot } from "../../../story/values.js"
 import { currentProcess } from "../Process.js"
-import { refIn } from "../scheduling.js"
 
 export type Receiver = Cell | RemoteRef
 
@@ -17,7 +17,7 @@ export type Place = Pick<Mark, "lane" | "node" | "role">
 /** A system without a network is called "local", on whichever node it runs. */
 export const placeOf = (actor: Receiver): Place => {
   const { address } = actor
-  const process = actor instanceof RemoteRef ? undefined : refIn(actor.inherited, currentProcess)
+  const process = actor instanceof RemoteRef ? undefined : Context.get(actor.inherited, currentProcess)
   const given = address.node === "local" ? process?.name : address.node
   const node = given && plain(given, 60)
   const name = plain(address.path.slice(1), 100)

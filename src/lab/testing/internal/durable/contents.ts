@@ -1,6 +1,6 @@
 /** Writes and reads what the store has of an actor. Neither runs a handler, or counts as a wake. */
 import * as Effect from "effect/Effect"
-import type * as Stream from "effect/Stream"
+import * as Stream from "effect/Stream"
 import { TaskItem } from "../../../../durable/actors/internal/activation/TaskItem.js"
 import type { Target } from "../../../../durable/actors/internal/calls/calls.js"
 import { reminders } from "../../../../durable/actors/internal/calls/inspection.js"
@@ -8,7 +8,6 @@ import { nameOf } from "../../../../durable/actors/internal/runtime/Waits.js"
 import { type Entry, entryOf } from "../../../../durable/actors/internal/schemas/ActorType.js"
 import { contentsOf } from "../../../../durable/actors/internal/stores/listings.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
-import * as OldStream from "../../../../old/Stream.js"
 
 export interface Contents {
   readonly state?: unknown
@@ -41,7 +40,7 @@ export const write = ({ id, node, partition, type }: Target, { collections = {},
   })
 
 const ownOf = <A extends { readonly id: string }>({ id }: Target, all: Stream.Stream<A, unknown>) =>
-  Effect.map(Effect.orDie(OldStream.runCollect(all)), (found) => [...found].filter((one) => one.id === id))
+  Effect.map(Effect.orDie(Stream.runCollect(all)), (found) => found.filter((one) => one.id === id))
 
 const valuesOf = (target: Target, tag: string) =>
   ownOf(target, contentsOf(target.node.env.store, target.type.name, tag))

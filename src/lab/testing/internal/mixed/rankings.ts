@@ -91,7 +91,7 @@ export const withSlowOwners = (choice: Choice): Ranking => {
   }
 }
 
-/** A fiber of Effect 3 needs two turns to reach its own code. */
+/** A fiber that yields when it starts, as those of `Microtask` do, reaches its own code in its second turn. */
 const turnsOfStart = 2
 
 /**

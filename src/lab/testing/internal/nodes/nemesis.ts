@@ -11,7 +11,6 @@ import { chance, type Choice } from "../../../../core/Choice.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
-import * as OldEffect from "../../../../old/Effect.js"
 import type { Moments } from "../mixed/Moments.js"
 import type { Simulation } from "../Simulator.js"
 import { lies } from "./Liar.js"
@@ -108,10 +107,9 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
     }
     return {
       course: Effect.andThen(stop, Effect.sleep(millis)),
-      completion: OldEffect.timeoutTo(Effect.interruptible(stop), {
+      completion: Effect.timeoutOrElse(Effect.interruptible(Effect.asVoid(stop)), {
         duration: stopMillis,
-        onSuccess: () => {},
-        onTimeout
+        orElse: () => Effect.sync(onTimeout)
       }),
       end: unlessOverruled(victim, () => victim.restart())
     }

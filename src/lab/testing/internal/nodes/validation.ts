@@ -1,4 +1,5 @@
 /** Checks the arguments of tests. Test runners do not check types, and an option that is ignored is a missing fault. */
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
@@ -6,17 +7,14 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaParser from "effect/SchemaParser"
 import { isNodeId } from "../../../../core/NodeId.js"
-import { clampedMillis } from "../../../../fibers/clamping.js"
 import { listIssues } from "../../../../network/codec/tree/issues.js"
-import * as OldDuration from "../../../../old/Duration.js"
-import * as OldSchema from "../../../../old/Schema.js"
 import { defaultStrategy } from "../Order.js"
 import { lies } from "./Liar.js"
 
 const { optional, Struct, TaggedStruct } = Schema
 
 const satisfying = (description: string, test: (value: unknown) => boolean) =>
-  Schema.declare((value): value is unknown => test(value), { description, expected: description }) // Effect 4 reads the second
+  Schema.declare((value): value is unknown => test(value), { description, expected: description })
 
 const oneOf = (...values: ReadonlyArray<unknown>) =>
   satisfying(`one of ${values.join(", ")}`, (value) => values.includes(value))
@@ -24,13 +22,12 @@ const oneOf = (...values: ReadonlyArray<unknown>) =>
 const number = (description: string, test: (value: number) => boolean) =>
   satisfying(description, (value) => typeof value === "number" && test(value))
 
-/** `Duration` turns a negative number and NaN into 0. */
+/** `Duration` turns NaN into 0. */
 const duration = (description: string, test: (millis: number) => boolean) =>
   satisfying(description, (value) =>
     typeof value === "number"
       ? test(value)
-      : !(typeof value === "string" && value.startsWith("-")) &&
-        Option.exists(OldDuration.decodeUnknown(value), (decoded) => test(clampedMillis(decoded))))
+      : Option.exists(Duration.fromInput(value as Duration.Input), (decoded) => test(Duration.toMillis(decoded)))) // it refuses other values
 
 const isMillis = (value: number) => value >= 0 && Number.isFinite(value)
 const probability = number("a probability from 0 to 1", (value) => value >= 0 && value <= 1)
@@ -47,21 +44,19 @@ const ascending = (...keys: ReadonlyArray<string>) => (value: Readonly<Record<st
 
 const delays = {
   Constant: TaggedStruct("Constant", { millis }),
-  Uniform: TaggedStruct("Uniform", { min: millis, max: millis }).pipe(
-    Schema.check(Schema.makeFilter(ascending("min", "max")))
+  Uniform: TaggedStruct("Uniform", { min: millis, max: millis }).check(Schema.makeFilter(ascending("min", "max"))),
+  Exponential: TaggedStruct("Exponential", { min: millis, mean: millis }).check(
+    Schema.makeFilter(ascending("min", "mean"))
   ),
-  Exponential: TaggedStruct("Exponential", { min: millis, mean: millis }).pipe(
-    Schema.check(Schema.makeFilter(ascending("min", "mean")))
-  ),
-  LongTail: TaggedStruct("LongTail", { min: millis, typical: millis, tail: millis, probability }).pipe(
-    Schema.check(Schema.makeFilter(ascending("min", "typical", "tail")))
+  LongTail: TaggedStruct("LongTail", { min: millis, typical: millis, tail: millis, probability }).check(
+    Schema.makeFilter(ascending("min", "typical", "tail"))
   )
 }
 
 const delay = satisfying(
   `a delay such as { _tag: "Uniform", min: 1, max: 5 }, with one of the tags ${Object.keys(delays).join(", ")}`,
   (value) => Object.hasOwn(delays, Reflect.get(Object(value), "_tag"))
-).pipe(OldSchema.compose(Schema.Union([...Object.values(delays)]), { strict: false }))
+).pipe(Schema.decodeTo<Schema.Codec<unknown>, Schema.Codec<unknown>>(Schema.Union(Object.values(delays))))
 
 const links = Struct({
   loss: optional(probability),
@@ -128,7 +123,7 @@ const schemas = {
   }),
   "setDiskFaults": Struct({
     failure: optional(Struct({ code: oneOf("ENOSPC", "EDQUOT", "EIO", "EROFS"), probability: optional(probability) })),
-    delay: optional(Struct({ min: millis, max: millis }).pipe(Schema.check(Schema.makeFilter(ascending("min", "max")))))
+    delay: optional(Struct({ min: millis, max: millis }).check(Schema.makeFilter(ascending("min", "max"))))
   }),
   "lie": oneOf(...lies),
   "twin": Struct({
