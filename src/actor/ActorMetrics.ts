@@ -17,7 +17,6 @@ import * as Metric from "effect/Metric"
 import * as Schedule from "effect/Schedule"
 import * as Metrics from "../fibers/Metrics.js"
 import * as Microtask from "../fibers/Microtask.js"
-import * as Durations from "../time/Durations.js"
 import { ActorSystem, type Stats } from "./ActorSystem.js"
 
 const alive = Metric.gauge("synod_actors", { description: "Actors that are running." })
@@ -64,7 +63,7 @@ export const layer = (interval: Duration.Input = "10 seconds"): Layer.Layer<neve
       before = now
     })
     yield* report
-    yield* Microtask.forkScoped(Durations.patiently(Effect.schedule(report, Schedule.spaced(interval))))
+    yield* Microtask.forkScoped(Effect.schedule(report, Schedule.spaced(interval)))
   }))
 
 /**

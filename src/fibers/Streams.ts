@@ -1,14 +1,13 @@
 /**
- * A stream of the values of a callback. `Stream.asyncPush` of Effect 3 holds a value back until the next one, if it
- * arrives while the reader is suspended between its look at the buffer and its wait.
+ * A stream of the values of a callback. Unlike with `Stream.callback`, the listener is there before the first pull
+ * returns, and the reader never runs on the stack of the code that pushes a value.
  *
  * @internal
  */
-import * as Chunk from "effect/Chunk"
+import { isArrayNonEmpty } from "effect/Array"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import * as OldStream from "../old/Stream.js"
 import * as Microtask from "./Microtask.js"
 
 /** A slow reader gets the latest `capacity` values. `listen` returns the function that removes the listener. */
@@ -31,8 +30,9 @@ export const sliding = <A>(
     }
     const pull = ready.whenOpen(Effect.suspend(() => {
       if (!isOver) ready.closeUnsafe()
-      return values.length > 0 ? Effect.succeed(Chunk.fromArrayUnsafe(values.splice(0))) : Effect.fail(Option.none())
+      const batch = values.splice(0)
+      return isArrayNonEmpty(batch) ? Effect.succeed(batch) : Cause.done()
     }))
     const listening = Effect.acquireRelease(Effect.sync(() => listen(push, end)), (remove) => Effect.sync(remove))
-    return Effect.as(listening, OldStream.repeatEffectChunkOption(pull))
+    return Effect.as(listening, Stream.fromPull(Effect.succeed(pull)))
   }))

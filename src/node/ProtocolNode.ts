@@ -32,7 +32,6 @@ import type { Protocol, Vocabulary } from "../core/Protocol.js"
 import { defectsOf, errorsOf } from "../fibers/Causes.js"
 import * as Microtask from "../fibers/Microtask.js"
 import type { Endpoint, Network, NetworkJoinError } from "../network/Network.js"
-import * as OldSchedule from "../old/Schedule.js"
 import { Storage } from "../storage/Storage.js"
 import type { OpenError } from "../storage/StorageError.js"
 import { StorageCorrupt, StorageFailed, StorageForeign } from "../storage/StorageError.js"
@@ -283,8 +282,8 @@ const behavior = <P extends Vocabulary>(shared: Shared<P>, lifetimes: Lifetimes,
  * loop.
  */
 const backoff: Supervision.Backoff = Schedule.concat(
-  OldSchedule.fromDelays(0, 10, 20, 40, 80, 160, 320, 640),
-  Schedule.spaced(1_000)
+  Schedule.duration(0),
+  Schedule.min([Schedule.exponential(10), Schedule.spaced(1_000)])
 )
 
 /** Data that cannot be trusted are not opened again, nor is a log that this version cannot execute. */

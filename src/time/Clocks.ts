@@ -1,15 +1,10 @@
-/** The members of a Clock, which have other names in Effect 4. */
+/** Clocks of our own, and the parts of a TestClock. */
 import type * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as TestClock from "effect/testing/TestClock"
 
-/** Returns the time of day in milliseconds. */
-export const timeOfDay = (clock: Clock.Clock): number => clock.currentTimeMillisUnsafe()
-
-/** `currentTimeNanos` follows the time of day in Effect 4. */
-export const monotonic = (clock: Clock.Clock): bigint => clock.monotonicTimeNanosUnsafe()
-
+/** Makes a Clock from its time of day in milliseconds, and its monotonic time in nanoseconds. */
 export const make = (
   millis: () => number,
   nanos: () => bigint,
@@ -33,7 +28,3 @@ export const asTestClock = (clock: Clock.Clock) => {
   const { setTime, stateUnsafe } = clock as TestClock.TestClock
   return { setTime, sleeps: Effect.sync(() => stateUnsafe().sleeps.map(([end]) => end)) }
 }
-
-/** The TestClock of Effect 4 sets no real timers. */
-export const setTimeAtOnce = (clock: Pick<TestClock.TestClock, "setTime">, millis: number): Effect.Effect<void> =>
-  clock.setTime(millis)

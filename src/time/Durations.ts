@@ -1,10 +1,6 @@
 /**
- * Durations, for everything that runs on Effect: measured on a clock that is never set back, and waited for however
- * long they are.
- *
- * `Clock.currentTimeMillis` is the time of day, which people and time servers set; `setTimeout` takes at most 2^31 - 1
- * ms, and the live Clock of Effect never ends a longer `sleep`. Both functions here follow the Clock of the fiber, so a
- * `TestClock` and the deterministic runtime drive them.
+ * Durations, measured on a clock that is never set back. `Clock.currentTimeMillis` is the time of day, which people and
+ * time servers set. All functions here follow the Clock of the fiber, so a `TestClock` and the deterministic runtime drive them.
  *
  * @internal
  */
@@ -12,12 +8,8 @@ import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { clampedMillis } from "../fibers/clamping.js"
-import * as Microtask from "../fibers/Microtask.js"
 import { settlingClock } from "../fibers/testClock.js"
 import * as Clocks from "./Clocks.js"
-
-/** The longest wait of one timer, in milliseconds: a little less than 25 days. */
-const longestTimer = 2 ** 31 - 1
 
 /**
  * Reads a clock that is never set back, in milliseconds. Only differences between two readings of the same function
@@ -33,22 +25,18 @@ export const stopwatch = (clock: Clock.Clock): () => number => {
 /** `stopwatch` of the fiber's Clock. */
 export const makeStopwatch: Effect.Effect<() => number> = Effect.map(settlingClock, stopwatch)
 
-const forever: Effect.Effect<void> = Microtask.callback<void>((_resume) => {})
-
-const sleepOn = (clock: Clock.Clock, millis: number): Effect.Effect<void> =>
-  millis <= longestTimer
-    ? clock.sleep(Duration.millis(millis))
-    : millis === Infinity
-    ? forever
-    : Effect.flatMap(clock.sleep(Duration.millis(longestTimer)), () => sleepOn(clock, millis - longestTimer))
+const sleepOn = (clock: Clock.Clock, duration: Duration.Input): Effect.Effect<void> => {
+  const millis = clampedMillis(duration)
+  return millis === Infinity ? Effect.never : clock.sleep(Duration.millis(millis))
+}
 
 /**
- * `Effect.sleep` for any duration. An infinite one never ends; a negative one or NaN ends at once.
+ * `Effect.sleep` that sets no timer for an infinite duration, and counts a negative one or NaN as 0.
  *
  * @internal
  */
 export const sleep = (duration: Duration.Input): Effect.Effect<void> =>
-  Effect.clockWith((clock) => sleepOn(clock, clampedMillis(duration)))
+  Effect.clockWith((clock) => sleepOn(clock, duration))
 
 /** Whether only a test moves the time of this clock. */
 export const isTestClock = (clock: Clock.Clock): boolean =>
@@ -62,37 +50,15 @@ export const isTestClock = (clock: Clock.Clock): boolean =>
 export const derivedFrom = (clock: Clock.Clock, own: Clock.Clock): Clock.Clock =>
   isTestClock(clock) ? Object.assign(own, { isManual: true }) : own
 
-const clockOf = (clock: Clock.Clock, millis: () => number): Clock.Clock => {
-  const own = Clocks.make(
-    millis,
-    () => clock.monotonicTimeNanosUnsafe(),
-    (duration) => sleepOn(clock, clampedMillis(duration))
-  )
-  return derivedFrom(clock, own)
-}
-
 /**
- * Runs an effect whose `Effect.sleep`, `Effect.timeout` and `Schedule` may be of any length. `Schedule.cron` follows
- * the time of day.
- *
- * @internal
- */
-export const patiently = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.clockWith((clock) =>
-    Effect.provideService(effect, Clock.Clock, clockOf(clock, () => clock.currentTimeMillisUnsafe()))
-  )
-
-/**
- * `patiently`, on a clock that is never set back: for retries, and for schedules whose limit is a duration
- * (`Schedule.upTo`).
+ * Runs an effect on a clock whose time of day is never set back: for retries, and for schedules whose limit is a
+ * duration (`Schedule.upTo`).
  *
  * @internal
  */
 export const steadily = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.clockWith((clock) =>
-    Effect.provideService(
-      effect,
-      Clock.Clock,
-      clockOf(clock, () => Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n))
-    )
-  )
+  Effect.clockWith((clock) => {
+    const nanos = () => clock.monotonicTimeNanosUnsafe()
+    const steady = Clocks.make(() => Number(nanos() / 1_000_000n), nanos, (duration) => sleepOn(clock, duration))
+    return Effect.provideService(effect, Clock.Clock, derivedFrom(clock, steady))
+  })

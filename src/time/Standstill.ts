@@ -12,7 +12,6 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { clampedMillis } from "../fibers/clamping.js"
 import * as Microtask from "../fibers/Microtask.js"
-import { cancellable, shielded } from "../fibers/Waits.js"
 import * as Clocks from "./Clocks.js"
 import { isTestClock, sleep } from "./Durations.js"
 
@@ -63,11 +62,14 @@ const racing = <A, E, R, B, E2>(
 ): Effect.Effect<A | B, E | E2, R> =>
   Effect.clockWith((clock): Effect.Effect<A | B, E | E2, R> =>
     isTestClock(clock)
-      ? Effect.raceFirst(wait, cancellable<B, E2>((resume) => Effect.sync(watcher(clock, () => resume(otherwise)))))
+      ? Effect.raceFirst(
+        wait,
+        Microtask.callback<B, E2>((resume) => Effect.sync(watcher(clock, () => resume(otherwise))))
+      )
       : wait
   )
 
-/** A wait of a stop. It ends with `otherwise` if a TestClock stands still. The fiber must be interruptible. */
+/** A wait of a stop. It ends with `otherwise` if a TestClock stands still. */
 export const duringStop = <A, E, R, B, E2>(
   wait: Effect.Effect<A, E, R>,
   otherwise: Effect.Effect<B, E2>
@@ -75,7 +77,7 @@ export const duringStop = <A, E, R, B, E2>(
 
 /** Runs a finalizer that waits for others, and interrupts it if a TestClock stands still. */
 export const finalizer = <R>(effect: Effect.Effect<unknown, never, R>): Effect.Effect<unknown, never, R> =>
-  Effect.clockWith((clock) => isTestClock(clock) ? shielded(duringStop(effect, Effect.void)) : effect)
+  Effect.clockWith((clock) => isTestClock(clock) ? Effect.uninterruptible(duringStop(effect, Effect.void)) : effect)
 
 /** `duringStop` with a patience of its own, which only counts while the wait `isAwaited`. */
 export const unlessStill = <A>(
@@ -88,7 +90,7 @@ export const unlessStill = <A>(
 
 /** Waits for the `ends` of interrupted fibers. One that cannot be interrupted may sleep on a TestClock, which nobody moves any more. */
 export const forFibers = (clock: Clock.Clock, ends: Effect.Effect<void>): Effect.Effect<void> =>
-  Clocks.asTestClock(clock) === undefined ? ends : shielded(unlessStill(ends, patienceMillis, undefined))
+  Clocks.asTestClock(clock) === undefined ? ends : Effect.uninterruptible(unlessStill(ends, patienceMillis, undefined))
 
 /** Waits until `begin` calls its argument, or until a TestClock stands still. It is meant for finalizers. */
 export const untilDone = (begin: (done: () => void) => void): Effect.Effect<void> =>
@@ -102,7 +104,7 @@ export const untilDone = (begin: (done: () => void) => void): Effect.Effect<void
     })
   )
 
-/** Sleeps until a stop gives up waiting. An infinite deadline never comes. The fiber must be interruptible. */
+/** Sleeps until a stop gives up waiting. An infinite deadline never comes. */
 export const deadline = (duration: Duration.Input): Effect.Effect<void> =>
   clampedMillis(duration) === Infinity ? sleep(duration) : duringStop(sleep(duration), Effect.void)
 

@@ -12,8 +12,8 @@ export const clockWith = (use) =>
   Adapter.clockWith((clock) => {
     extended.add(clock)
     return use(Object.assign(clock, {
-      unsafeCurrentTimeMillis: () => Clocks.timeOfDay(clock),
-      unsafeCurrentTimeNanos: () => Clocks.monotonic(clock)
+      unsafeCurrentTimeMillis: () => clock.currentTimeMillisUnsafe(),
+      unsafeCurrentTimeNanos: () => clock.monotonicTimeNanosUnsafe()
     }))
   })
 

@@ -64,8 +64,8 @@ const slowClock = Layer.unwrap(
     Layer.succeed(
       Clock.Clock,
       Clocks.make(
-        () => Clocks.timeOfDay(clock) - 3_600_000,
-        () => Clocks.monotonic(clock),
+        () => clock.currentTimeMillisUnsafe() - 3_600_000,
+        () => clock.monotonicTimeNanosUnsafe(),
         (duration) => clock.sleep(duration)
       )
     ))

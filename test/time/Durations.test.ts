@@ -91,11 +91,4 @@ describe("Durations", () => {
       yield* Effect.provideService(Durations.steadily(Effect.ignore(Effect.retry(run, limited))), Clock.Clock, clock)
       expect(runs).toBeLessThan(-980)
     }))
-
-  it.effect("`patiently` keeps the time of day", () =>
-    Effect.gen(function*() {
-      const { clock, state } = machine()
-      state.timeOfDay = 1_234
-      expect(yield* Effect.provideService(Durations.patiently(Clock.currentTimeMillis), Clock.Clock, clock)).toBe(1_234)
-    }))
 })

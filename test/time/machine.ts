@@ -1,11 +1,10 @@
 /**
  * The clocks of a machine, which a test controls. The time of day can be set, and the monotonic time only advances.
- * Timers are those of Node: one of more than 2^31 - 1 ms never ends.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
-import * as OldClock from "../old/Clock.js"
+import * as Clocks from "synod/time/Clocks"
 import { settle } from "../virtualTime.js"
 
 export interface Machine {
@@ -21,20 +20,12 @@ export const machine = (): Machine => {
   let timeOfDay = 1_700_000_000_000
   const timers = new Set<{ readonly due: number; readonly end: () => void }>()
   const nanos = () => BigInt(Math.round(steady * 1e6))
-  const clock: Clock.Clock = {
-    [OldClock.ClockTypeId]: OldClock.ClockTypeId,
-    unsafeCurrentTimeMillis: () => timeOfDay,
-    unsafeCurrentTimeNanos: nanos,
-    currentTimeMillis: Effect.sync(() => timeOfDay),
-    currentTimeNanos: Effect.sync(nanos),
-    sleep: (duration) =>
-      Effect.callback<void>((resume) => {
-        const millis = Duration.toMillis(duration)
-        const timer = { due: steady + millis, end: () => resume(Effect.void) }
-        if (millis < 2 ** 31) timers.add(timer)
-        return Effect.sync(() => timers.delete(timer))
-      })
-  }
+  const clock = Clocks.make(() => timeOfDay, nanos, (duration) =>
+    Effect.callback<void>((resume) => {
+      const timer = { due: steady + Duration.toMillis(duration), end: () => resume(Effect.void) }
+      timers.add(timer)
+      return Effect.sync(() => timers.delete(timer))
+    }))
   const pass = (until: number): Effect.Effect<void> =>
     Effect.suspend(() => {
       const due = [...timers].filter((timer) => timer.due <= until).toSorted((a, b) => a.due - b.due)[0]

@@ -31,8 +31,8 @@ export type { Behavior, Type } from "./internal/types.js"
 
 type Of<Classes extends ReadonlyArray<AnyClass>> = InstanceType<Classes[number]>
 
-/** The service of the runtime, which each handler has. Effect 3 and 4 name the key of its tag differently. */
-type DurableActors = { readonly Id: "synod/DurableActors" } | { readonly key: "synod/DurableActors" }
+/** The service of the runtime, which each handler has. */
+type DurableActors = { readonly key: "synod/DurableActors" }
 
 /** Converts the state, the messages and the collections of an earlier version. */
 type Migration<S0, M0, C0, S, M, C> = {

@@ -43,7 +43,7 @@ export interface Cell extends ActorRef<never> {
   readonly address: Address
   readonly definition: Definition
   readonly options: CellOptions
-  /** The FiberRefs of the spawner's fiber: context, logger, clock. */
+  /** The context of the spawner's fiber: services, loggers, clock. */
   readonly inherited: References
 
   readonly mailbox: Ring<Tagged>

@@ -8,7 +8,7 @@
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type * as Scope from "effect/Scope"
+import * as Scope from "effect/Scope"
 import { refusePromise } from "../../core/internal/promises.js"
 import { compareByIdentity } from "../../fibers/Identity.js"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
@@ -19,7 +19,7 @@ import type { Children } from "./Children.js"
 import { Declared, declared, isRequest } from "./DeclaredFailures.js"
 import type { DispatchLoop, Runnable } from "./DispatchLoop.js"
 import { Answered, Ask, askTag, Delivery, isAsked, isSpecial, Note, noteTag, type Watcher } from "./Envelope.js"
-import { type AnyExit, type AnyFiber, interruptBy, makeScope, park, type References, type Resume } from "./fiber.js"
+import { type AnyExit, type AnyFiber, type References, type Resume } from "./fiber.js"
 import { asState, isGenerator } from "./generators.js"
 import type { Table } from "./Handlers.js"
 import * as Lifecycle from "./Lifecycle.js"
@@ -71,7 +71,6 @@ export class CellImpl implements Cell, Runnable {
   /** The number of messages that may still be handled in this batch. */
   private left = 0
   /** Resumes the parked fiber on interruption. Reused, because the garbage collector would copy a new function. */
-  private interruptor: Resume | undefined = undefined
   private parked: Effect.Effect<unknown, unknown> | undefined = undefined
 
   constructor(
@@ -322,7 +321,7 @@ export class CellImpl implements Cell, Runnable {
   }
 
   instanceScope(): Scope.Closeable {
-    return this.scope ??= makeScope()
+    return this.scope ??= Scope.makeUnsafe()
   }
 
   private answer(entry: Tagged, answered: Answered<unknown, unknown>): void {
@@ -354,7 +353,7 @@ export class CellImpl implements Cell, Runnable {
     if (this.isHere) {
       const effect = this.take()
       this.status = BUSY
-      return effect ?? (this.parked ??= park(this.register.bind(this)))
+      return effect ?? (this.parked ??= Effect.callback(this.register.bind(this)))
     }
     if (this.extras !== undefined) admit(this, this.extras)
     const crash = this.afterBatch()
@@ -363,11 +362,10 @@ export class CellImpl implements Cell, Runnable {
       this.alive = false
       return wake
     }
-    return this.parked ??= park(this.register.bind(this))
+    return this.parked ??= Effect.callback(this.register.bind(this))
   }
 
   private register(resume: Resume): void {
-    interruptBy(this.fiber!, this.interruptor ??= resume)
     if (this.isHere) this.status = RUNNING
     else if (this.isBatchOpen || this.mailbox.length > 0 || this.isDone()) {
       // Effect may have run other fibers since `next`
@@ -395,7 +393,6 @@ export class CellImpl implements Cell, Runnable {
 
   onExit(exit: AnyExit): void {
     this.fiber = undefined
-    this.interruptor = undefined
     this.scoped = false
     this.asking = undefined
     Lifecycle.onExit(this, exit)

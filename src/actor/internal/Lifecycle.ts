@@ -256,14 +256,13 @@ const closeScope = (cell: Cell, exit: Exit.Exit<unknown, unknown>): Effect.Effec
       cell.more.scopeClosed = new Microtask.Latch()
       close = Effect.ensuring(close, cell.more.scopeClosed.open)
     }
-    // in Effect 3, the interruption at the deadline would skip the finalizers after a late one
+    // the finalizers after a late one still run
     return ofCell(cell, "finalizers", Effect.uninterruptible(close))
   })
 
 /**
  * Runs `effect` and abandons it with a warning after `millis`, also in a finalizer. Otherwise everything that waits for
- * this end could wait forever. `Effect.timeoutTo` is not used: it starts five fibers, and an actor with a resource took
- * twice as long to terminate.
+ * this end could wait forever. Unlike a timeout of Effect, it does not wait for the interrupted effect to end.
  */
 export const inTime = (
   refs: References,

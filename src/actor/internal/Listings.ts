@@ -1,11 +1,9 @@
 /** The registered actors of each key, of this node and of others. `remote/Directory.ts` exchanges them. */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import * as Streams from "../../fibers/Streams.js"
-import * as OldStream from "../../old/Stream.js"
 import type { Cell } from "./Cell.js"
 import type { Pace } from "./Pace.js"
 import { textOf } from "./remote/addressCodec.js"
@@ -98,7 +96,7 @@ export class Listings implements ReceptionistService {
     })
     // the list is built when the subscriber takes it, not for each change
     const lists = Stream.mapEffect(
-      OldStream.mapChunks(signals, () => Chunk.of(this.members(key.id).length)),
+      Stream.map(signals, () => this.members(key.id).length),
       (length) => Effect.andThen(length > shortList ? this.pace.nextTurn : Effect.void, this.find(key))
     )
     return Stream.changesWith(lists, (a, b) => a === b)

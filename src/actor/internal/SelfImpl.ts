@@ -149,7 +149,7 @@ export class SelfImpl implements Self<Tagged> {
             (driver) =>
               Effect.ignore(Microtask.forever(Effect.andThen(
                 // the first step of a schedule is its first delay, so a fixed delay does not tick immediately
-                Durations.patiently(driver.next(undefined)),
+                driver.next(undefined),
                 this.tick(undefined, timer, message)
               )))
           )),

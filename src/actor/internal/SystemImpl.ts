@@ -14,7 +14,6 @@ import { clampedMillis } from "../../fibers/clamping.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as ObservedLog from "../../fibers/ObservedLog.js"
 import * as Streams from "../../fibers/Streams.js"
-import { shielded } from "../../fibers/Waits.js"
 import { stopwatch } from "../../time/Durations.js"
 import * as Standstill from "../../time/Standstill.js"
 import { AskTimeout, SpawnError } from "../ActorError.js"
@@ -461,7 +460,7 @@ export class SystemImpl implements RemoteSystem {
       })
     })
     return (within === undefined
-      ? shielded(stopped)
+      ? Effect.uninterruptible(stopped)
       : inTime(this.inherited, `closing the actors of ${this.node}`, within, stopped)).pipe(
         Effect.andThen(Effect.suspend(() => {
           this.closing = true // `within` may have ended the wait for the messages
@@ -487,6 +486,6 @@ export class SystemImpl implements RemoteSystem {
 /** The defect of a first state that a handler could not return. */
 const runnableState = ({ definition: { name } }: Cell): TypeError =>
   new TypeError(
-    `the state of ${name} is an Effect, such as an Exit, or an Option or Either of Effect 3, so it would be run. ` +
+    `the state of ${name} is an Effect, such as an Exit, so it would be run. ` +
       "Wrap the value in an object"
   )

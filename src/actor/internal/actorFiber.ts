@@ -24,7 +24,7 @@ import {
 /** The actor of a fiber. Child fibers inherit it; `actorOf` tells them apart by comparing the fibers. */
 class CurrentActor extends Context.Service<CurrentActor, Cell>()("synod/actor/CurrentActor") {}
 
-/** Both editions of Effect keep them under this name. */
+/** Effect keeps the children of a fiber in a private field. */
 const childrenOf = (fiber: AnyFiber): ReadonlyArray<AnyFiber> => [
   ...(fiber as { readonly _children?: Set<AnyFiber> | null })._children ?? []
 ]
@@ -53,7 +53,7 @@ export const startFiber = (cell: Cell, begin: Effect.Effect<unknown, unknown, un
 
 const startProgram = (cell: Cell, given: Effect.Effect<unknown, unknown, unknown>): void => {
   const program = mayResume(cell.options.supervision) ? resumable(cell, given) : given
-  const fiber = cell.fiber = makeFiber(cell.system.FiberClass, cell.inherited, (exit) => cell.onExit(exit), program)
+  const fiber = cell.fiber = makeFiber(cell.system.FiberClass, cell.inherited, (exit) => cell.onExit(exit))
   AsyncContext.empty().runInAsyncScope(runNow, undefined, fiber, program)
 }
 
@@ -148,9 +148,9 @@ export const onLeave = (ask: Ask, leave: () => void): void => {
 
 /** Calls `leave` if a fiber is interrupted in its present wait. */
 export const onInterruption = (asker: Asker | undefined, leave: () => void): void => {
-  const interruptor = asker?._asyncInterruptor
-  if (asker === undefined || interruptor === null || interruptor === undefined) return
-  asker._asyncInterruptor = (effect) => {
+  if (asker === undefined) return
+  const interruptor = asker.onInterrupt
+  asker.onInterrupt = (effect) => {
     interruptor(effect)
     leave()
   }

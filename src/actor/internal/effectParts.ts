@@ -6,7 +6,7 @@ export { getCurrentVersion } from "effect/Version"
 /** The versions of Effect that the tests run with; the same range as in `peerDependencies`. */
 export const supportedRange = "^4.2.1"
 
-/** Any other minor version must pass the check of `untestedEffect.e4.ts`. */
+/** Any other minor version must pass the check of `untestedEffect.ts`. */
 export const testedMinor = "4.2"
 
 /** Each package of Effect needs at least its own version of `effect`, so they go back together. */
@@ -26,7 +26,7 @@ export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   _interruptedCause: ["undefined", "object"]
 }
 
-/** The parts of the programs that `shortPath.e4.ts` runs by hand. */
+/** The parts of the programs that `shortPath.ts` runs by hand. */
 export const programParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   "~effect/Effect/identifier": ["string"],
   "~effect/Effect/evaluate": ["function"],

@@ -1,4 +1,4 @@
-/** `fiber.ts` for Effect 4. The private parts of fibers that it uses are in `edition/resumption`. */
+/** Starts, parks and resumes fibers by hand. The private parts of fibers that this needs are in `fibers/resumption`. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
@@ -13,13 +13,13 @@ import { assertInstalled } from "./effectVersion.js"
 
 assertInstalled()
 
-export { withFiber, withFiber as withStatus } from "effect/Effect"
+export { withFiber } from "effect/Effect"
 export { interrupt } from "../../fibers/resumption.js"
 
 /** The fiber of an actor, or one that serves it. */
 export type AnyFiber = Fiber.Fiber<unknown, unknown>
 export type AnyExit = Exit.Exit<unknown, unknown>
-/** The FiberRefs that a fiber passes to the fibers that it starts: context, logger, clock. */
+/** What a fiber passes to the fibers that it starts: its services, its loggers and its clock. */
 export type References = Context.Context<never>
 /** Resumes a waiting fiber with an effect. */
 export type Resume = (effect: Effect.Effect<unknown, unknown>) => void
@@ -27,23 +27,13 @@ export type Resume = (effect: Effect.Effect<unknown, unknown>) => void
 export type FiberClass = new(context: References) => AnyFiber
 type Program = Effect.Effect<unknown, unknown, unknown>
 
-/**
- * Parks the current fiber until `register`'s callback receives an effect to run. An interruption also resumes the fiber
- * if it is interruptible.
- */
-export const park = (register: (resume: Resume) => void): Effect.Effect<unknown, unknown> => Effect.callback(register)
-
 export const fiberClass = (fiber: AnyFiber): FiberClass => fiber.constructor as FiberClass
-
-/** Effect 4 resumes an interrupted fiber by itself. */
-export const interruptBy = (_fiber: AnyFiber, _resume: Resume): void => {}
 
 /** Creates the interruptible fiber of an actor. `runNow` starts its program. */
 export const makeFiber = (
   Class: FiberClass,
   refs: References,
-  onExit: (exit: AnyExit) => void,
-  _program: Program
+  onExit: (exit: AnyExit) => void
 ): AnyFiber => {
   const fiber = new Class(refs)
   fiber.addObserver(onExit)
@@ -77,8 +67,8 @@ export const isObserved = (fiber: AnyFiber): boolean =>
   fiber.cache.supervisor !== undefined || !hasDefaultScheduler(fiber)
 
 /**
- * The FiberRefs that actors inherit from their spawner, which are all but those of its request. They are computed
- * once for each state of the spawner's FiberRefs, so that many actors share one copy.
+ * The context that actors inherit from their spawner, without the parts that belong to its request. It is computed
+ * once for each context of the spawner, so that many actors share one copy.
  */
 export class Inheritance {
   private from: References | undefined = undefined
@@ -100,19 +90,17 @@ export class Inheritance {
 /** Returns the span of the running fiber. A plain handler on the dispatcher's stack has none. */
 export const spanHere = (): Tracer.AnySpan | undefined => Fiber.getCurrent()?.cache.span
 
-export const fiberHere = (): AnyFiber | undefined => Fiber.getCurrent()
-
 /** Returns the services of the running fiber, if there is one. */
 export const contextHere = (): Context.Context<never> | undefined => Fiber.getCurrent()?.context
 
-/** Starts a fiber with the FiberRefs of another fiber, and outside of the async context of the running code. */
+/** Starts a fiber with the context of another fiber, and outside of the async context of the running code. */
 export const fork = <A, E>(
   refs: References,
   effect: Effect.Effect<A, E>,
   options: { readonly immediate?: boolean } = {}
 ): Fiber.Fiber<A, E> => forkerOf(refs)(options.immediate === false ? later(effect) : effect)
 
-/** Like `fork`, for many fibers. They need no Runtime, and share one queue. */
+/** Like `fork`, for many fibers. */
 export const forkerOf = (refs: References): <A, E>(effect: Effect.Effect<A, E>) => Fiber.Fiber<A, E> => {
   const run = Effect.runForkWith(refs)
   return (effect) => AsyncContext.empty().runInAsyncScope(() => run(effect))
@@ -132,9 +120,6 @@ export const interruptAll = (fibers: Iterable<AnyFiber>): Effect.Effect<void> =>
     return Effect.forEach(all, Microtask.awaitFiber, { discard: true })
   })
 
-/** Creates a Scope without running a fiber: the effect of `Scope.make` wraps a plain function. */
-export const makeScope = (): Scope.Closeable => Scope.makeUnsafe()
-
 /** Synchronously closes a Scope without finalizers. Returns false if it has finalizers. */
 export const closeEmpty = (scope: Scope.Closeable, exit: AnyExit): boolean => {
   if (scope.state._tag === "Open") return false
@@ -145,20 +130,21 @@ export const closeEmpty = (scope: Scope.Closeable, exit: AnyExit): boolean => {
 /** Whether a Scope has anything to release. */
 export const hasFinalizers = (scope: Scope.Closeable): boolean => scope.state._tag === "Open"
 
-/** Sets a FiberRef of the current fiber without running an Effect. */
-export const setFiberRef = <A>(fiber: AnyFiber, ref: Context.Reference<A>, value: A): void =>
+/** Sets a reference of the current fiber without running an Effect. */
+export const setReference = <A>(fiber: AnyFiber, ref: Context.Reference<A>, value: A): void =>
   fiber.setContext(Context.add(fiber.context, ref, value))
 
 /** The parts of a waiting fiber that `Ask` and `onLeave` use. */
 export interface Asker {
   readonly isInterrupted: () => boolean
-  _asyncInterruptor: Resume | null
+  /** Called if the fiber is interrupted while it waits. */
+  onInterrupt: Resume
 }
 
 const nothing = () => {}
 
 class FiberAsker implements Asker {
-  _asyncInterruptor: Resume = nothing
+  onInterrupt: Resume = nothing
 
   constructor(private readonly fiber: AnyFiber) {}
 
@@ -168,7 +154,7 @@ class FiberAsker implements Asker {
 }
 
 /** Returns undefined if the fiber cannot be interrupted. */
-export const askerOf = (fiber: AnyFiber, _status?: unknown): Asker | undefined =>
+export const askerOf = (fiber: AnyFiber): Asker | undefined =>
   internals(fiber).interruptible ? new FiberAsker(fiber) : undefined
 
 /** The asker continues in a task, and not on the stack of the actor that answers. */
@@ -181,18 +167,18 @@ export const awaitAnswer = (
     let isParked = false
     ask((answer) => isParked ? schedule(fiber, () => resume(answer)) : resume(answer))
     isParked = true
-    return asker && Effect.sync(() => asker._asyncInterruptor?.(Effect.interrupt))
+    return asker && Effect.sync(() => asker.onInterrupt(Effect.interrupt))
   })
 
 /** Represents a waiting fiber of another node. */
 export class RemoteAsker implements Asker {
   private left = false
-  _asyncInterruptor: Resume = nothing
+  onInterrupt: Resume = nothing
   readonly isInterrupted = (): boolean => this.left
 
   leave(): void {
     this.left = true
-    this._asyncInterruptor(Effect.interrupt)
+    this.onInterrupt(Effect.interrupt)
   }
 }
 

@@ -1,4 +1,11 @@
-/** `shortPath.ts` for Effect 4, whose operations evaluate themselves. */
+/**
+ * Runs the synchronous steps of a handler's Effect while the actor's fiber stays parked. Entering and parking the fiber
+ * cost several times as much as a handler that only tells (`synod bench actor --case effectful`).
+ *
+ * The steps use the stack and the services of the fiber, and see it as the current one. So the fiber can take over at
+ * any step. It does so at a failure, a wait, an interruption, and any operation that this file does not know.
+ * `test/actor/ShortPath.slow.test.ts` compares the two ways.
+ */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type { InternalFiber } from "../../fibers/resumption.js"

@@ -11,16 +11,14 @@
  * node is lost. The reader also watches a source on another node: a later Pull only shows that the source is gone, and
  * not whether its actor or the session ended first.
  */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import type * as Stream from "effect/Stream"
+import * as Stream from "effect/Stream"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as Codec from "../../network/Codec.js"
 import { untyped } from "../../network/codec/tree/Schemas.js"
-import * as OldStream from "../../old/Stream.js"
 import { sleep } from "../../time/Durations.js"
 import { ActorTerminated, AskTimeout } from "../ActorError.js"
 import type { Reason, Terminated } from "../DeathWatch.js"
@@ -141,7 +139,7 @@ class Source {
     if (before !== undefined) return Effect.void
     self.timers.cancel("unread")
     self.watch(pull.reader, () => leave)
-    return Microtask.forkScoped(Effect.map(Effect.exit(OldStream.runForEachChunk(this.stream, this.add)), (end) => {
+    return Microtask.forkScoped(Effect.map(Effect.exit(Stream.runForEachArray(this.stream, this.add)), (end) => {
       if (!isAccepting(self.ref)) return // the stop of the source interrupted the stream
       this.end = end
       this.serve()
@@ -153,9 +151,9 @@ class Source {
     return this
   }
 
-  private readonly add = (chunk: Chunk.Chunk<unknown>): Effect.Effect<void> =>
+  private readonly add = (elements: ReadonlyArray<unknown>): Effect.Effect<void> =>
     Effect.suspend(() => {
-      for (const element of chunk) this.unsent.push({ element })
+      for (const element of elements) this.unsent.push({ element })
       if (this.unsent.length >= maxAhead) this.hasRoom.closeUnsafe()
       else this.hasRoom.openUnsafe()
       this.serve()
@@ -219,17 +217,14 @@ export const read = (actor: Cell, request: Tagged, source: Cell): Stream.Stream<
       )
     ) as Effect.Effect<Batch, unknown> // the answer of a Pull
   const isSource = (error: AskTimeout | ActorTerminated) => error.address.incarnation === source.address.incarnation
-  return OldStream.flatMap(
-    OldStream.acquireRelease(Effect.tap(start, watch), (ref) => Effect.map(unwatch, () => stop(ref as Cell, 0))),
-    (ref) =>
-      OldStream.paginateChunkEffect(
-        0,
-        (batch) =>
-          Effect.map(
-            pull(ref, batch),
-            ({ elements, isLast }) =>
-              [Chunk.fromArrayUnsafe(elements), isLast ? Option.none() : Option.some(batch + 1)] as const
-          )
-      )
+  const started = Effect.acquireRelease(
+    Effect.tap(start, watch),
+    (ref) => Effect.map(unwatch, () => stop(ref as Cell, 0))
   )
+  const page = (ref: ActorRef<never>) => (batch: number) =>
+    Effect.map(
+      pull(ref, batch),
+      ({ elements, isLast }) => [elements, isLast ? Option.none() : Option.some(batch + 1)] as const
+    )
+  return Stream.unwrap(Effect.map(started, (ref) => Stream.paginate(0, page(ref))))
 }

@@ -32,7 +32,7 @@ const refusal = (version: string, differences: ReadonlyArray<string>): Error =>
       `${differences.join("; ")}. Upgrade synod, or move all packages of Effect to a tested version: ${installCommand}`
   )
 
-/** The package for Effect 3 accepts only the tested minor version. */
+/** Refuses a version of Effect on which Synod would not read or write its data as it was tested to. */
 export const checkUntestedEffect: Effect.Effect<void> = makeCheck(
   getCurrentVersion(),
   () => import("./knownAnswers.js").then(({ findDifferences }) => findDifferences())

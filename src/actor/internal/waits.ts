@@ -4,6 +4,7 @@
  * because nothing shows at once whether it awaits a fiber that it has forked.
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { AskCycle } from "../ActorError.js"
@@ -12,7 +13,7 @@ import { actorOf, ownerOf } from "./actorFiber.js"
 import { admit, enter, roomOf, withdraw } from "./Capacity.js"
 import type { Cell } from "./Cell.js"
 import { Ask, type Target } from "./Envelope.js"
-import { type AnyFiber, askerOf, awaitAnswer, fiberHere, fork, interrupt, withStatus } from "./fiber.js"
+import { type AnyFiber, askerOf, awaitAnswer, fork, interrupt, withFiber } from "./fiber.js"
 import { BUSY } from "./Status.js"
 import type { Tagged } from "./types.js"
 
@@ -24,9 +25,9 @@ const maxExcess = 65_536
  * handles the request.
  */
 export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effect.Effect<unknown, unknown> =>
-  withStatus((fiber: AnyFiber, status?: Parameters<typeof askerOf>[1]) => {
+  withFiber((fiber: AnyFiber) => {
     const asker = actorOf(fiber)
-    const gone = askerOf(fiber, status)
+    const gone = askerOf(fiber)
     return awaitAnswer(fiber, gone, (resume) => {
       // the search and the wait are one step, or two actors could close a cycle at the same time and both miss it
       if (asker !== undefined) {
@@ -47,7 +48,7 @@ export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effec
  * beyond the capacity. The sender is the actor that calls this function, because a broadcast runs the result in a fork.
  */
 export const tellWhenRoom = (cell: Cell, message: Tagged): Effect.Effect<void> => {
-  const fiber = fiberHere()
+  const fiber = Fiber.getCurrent()
   const from = fiber && actorOf(fiber)
   if (fiber !== undefined && from === undefined && ownerOf(fiber) === cell && !unawaited.has(fiber)) {
     return tellFromFork(cell, message, fiber)
@@ -130,7 +131,7 @@ export const attending = <A, E>(cell: Cell, begin: () => Effect.Effect<A, E>): E
 }
 
 const actorHere = (): Cell | undefined => {
-  const fiber = fiberHere()
+  const fiber = Fiber.getCurrent()
   return fiber && actorOf(fiber)
 }
 

@@ -8,7 +8,6 @@ import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as ObservedLog from "../../fibers/ObservedLog.js"
-import { shielded } from "../../fibers/Waits.js"
 import * as Standstill from "../../time/Standstill.js"
 
 /** It follows the 5 seconds that the actor gives its finalizers. */
@@ -49,7 +48,9 @@ export class Lifetimes {
       )
     })
     if (stuck.has(this.storage)) return givingUp
-    return shielded(Effect.raceFirst(this.closed.await, Effect.andThen(Standstill.deadline(closingMillis), givingUp)))
+    return Effect.uninterruptible(
+      Effect.raceFirst(this.closed.await, Effect.andThen(Standstill.deadline(closingMillis), givingUp))
+    )
   })
 
   private setOpen(isOpen: boolean): Effect.Effect<void> {

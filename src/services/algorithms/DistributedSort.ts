@@ -35,6 +35,7 @@ import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as os from "node:os"
 import * as path from "node:path"
@@ -43,7 +44,6 @@ import * as ActorSystem from "../../actor/ActorSystem.js"
 import * as NodeId from "../../core/NodeId.js"
 import type { Protocol } from "../../core/Protocol.js"
 import { clampedMillis } from "../../fibers/clamping.js"
-import { makeMutex } from "../../fibers/Waits.js"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
 import * as ProtocolNode from "../../node/ProtocolNode.js"
@@ -352,7 +352,7 @@ const make = (
         own.onProgress?.({ attempt, task: task._tag, done: lead.results.size, workers: workers.length })
       }
     })
-    const inTurn = makeMutex()
+    const inTurn = Semaphore.makeUnsafe(1).withPermit
     const runInto = (written: string, job: Job): Effect.Effect<Report, SortFailed> => {
       const begin = Effect.sync(() => {
         own.onProgress = job.onProgress

@@ -30,7 +30,6 @@ import * as Schedule from "effect/Schedule"
 import * as Metrics from "../../fibers/Metrics.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import { Network } from "../../network/Network.js"
-import * as Durations from "../../time/Durations.js"
 import type { Family } from "./internal/replica/status/metrics.js"
 import { networkFamilies, replicaFamilies } from "./internal/replica/status/metrics.js"
 import type { Replica } from "./ReplicatedStateMachine.js"
@@ -71,7 +70,7 @@ export const layer = <S, C, R, E, Env>(
       for (const family of families) update(family, now.node, before)
     })
     yield* report
-    yield* Microtask.forkScoped(Durations.patiently(Effect.schedule(report, Schedule.spaced(interval))))
+    yield* Microtask.forkScoped(Effect.schedule(report, Schedule.spaced(interval)))
   }))
 
 /** A counter of Effect takes the difference to the last value. */

@@ -3,7 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
-import { type AnyFiber, setFiberRef, withFiber } from "../../actor/internal/fiber.js"
+import { type AnyFiber, setReference, withFiber } from "../../actor/internal/fiber.js"
 import type { Fence } from "../../core/internal/fence.js"
 import * as Requests from "../../fibers/Requests.js"
 
@@ -72,13 +72,13 @@ const scopeOf = (fiber: AnyFiber) => Option.getOrUndefined(Context.getOption(fib
 
 /** Notes a lock that is held until the Scope of this fiber closes. Returns a function that forgets it. */
 export const noteAcquired = (fiber: AnyFiber, lock: HeldLock, node: object | undefined): () => void => {
-  setFiberRef(fiber, acquired, { lock, around: fiber.getRef(acquired) })
+  setReference(fiber, acquired, { lock, around: fiber.getRef(acquired) })
   const acquisition = { lock, fiber }
   const owners = [fiber, scopeOf(fiber), node].filter((owner) => owner !== undefined)
   for (const owner of owners) byOwner.set(owner, (byOwner.get(owner) ?? new Set()).add(acquisition))
   return () => {
     for (const owner of owners) byOwner.get(owner)?.delete(acquisition)
-    if (fiber.pollUnsafe() === undefined) setFiberRef(fiber, acquired, without(fiber.getRef(acquired), lock))
+    if (fiber.pollUnsafe() === undefined) setReference(fiber, acquired, without(fiber.getRef(acquired), lock))
   }
 }
 

@@ -98,8 +98,8 @@ const stage = ({ crashes = false, allowsDefect = () => crashes, wrap = (store) =
           Layer.succeed(
             Clock.Clock,
             Clocks.make(
-              () => Clocks.timeOfDay(clock) + spent,
-              () => Clocks.monotonic(clock) + BigInt(spent) * 1_000_000n,
+              () => clock.currentTimeMillisUnsafe() + spent,
+              () => clock.monotonicTimeNanosUnsafe() + BigInt(spent) * 1_000_000n,
               (duration) => clock.sleep(duration)
             )
           ))

@@ -69,8 +69,8 @@ story("a call is not repeated as another user, or after a long sleep of the comp
   expect(yield* outcomeOf(add(client))).toBe("Stopped")
   const real = yield* Clock.Clock
   const clock = Clocks.make(
-    () => Clocks.timeOfDay(real) + slept,
-    () => Clocks.monotonic(real),
+    () => real.currentTimeMillisUnsafe() + slept,
+    () => real.monotonicTimeNanosUnsafe(),
     (time) => real.sleep(time)
   )
   lose("Answer", () => slept = 86_400_000)

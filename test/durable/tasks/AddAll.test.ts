@@ -2,7 +2,6 @@
 import { Clock, Effect } from "effect"
 import { Task } from "synod"
 import { addTaskBody } from "synod/durable/inbox/internal/tasks"
-import * as Clocks from "synod/time/Clocks"
 import { expect } from "vitest"
 import { range, story } from "../actors/stage.js"
 import { relayOf } from "../inbox/relay.js"
@@ -41,7 +40,7 @@ story("addAll shares its commits, and stays below maxCalls", function*({ host })
 for (const skew of [0, 3_600_000, -3_600_000]) {
   story(`\`after\` counts from the commit, if the database is ${skew} ms ahead`, function*({ host }) {
     const clock = yield* Clock.clockWith(Effect.succeed)
-    const now = () => Clocks.timeOfDay(clock)
+    const now = () => clock.currentTimeMillisUnsafe()
     const database = makeTable(21, () => now() + skew)
     const delays = []
     const p = probe({}, () => Effect.sync(() => delays.push(now() - committedAt)))

@@ -3,10 +3,9 @@ import type * as Effect from "effect/Effect"
 import type * as Stream from "effect/Stream"
 import type { Reply, Step } from "../Actor.js"
 import type { AnyRequest, Failure, Streamed, Success, Tagged } from "./messages.js"
-import type { Yielded } from "./Yields.js"
 
 /** The result of a generator function that yields Effects. */
-export type Program<A, E> = Generator<Yielded<E, unknown>, A, never>
+export type Program<A, E> = Generator<Effect.Effect<unknown, E, unknown>, A, never>
 
 /** What the handler of a job returns. Its actor handles the result of an Effect, or each element of a Stream. */
 export type JobWork<M, R = unknown> =
@@ -25,7 +24,7 @@ export type AnyHandlers<S, M extends Tagged> = {
   ) => Step<S, Extract<M, { readonly _tag: Tag }>> | ProgramOf<S, Extract<M, { readonly _tag: Tag }>>
 }
 
-type ContextOfYields<Y> = Y extends Yielded<unknown, infer R> ? R : never
+type ContextOfYields<Y> = Y extends Effect.Effect<unknown, unknown, infer R> ? R : never
 
 type ContextOf<O> = O extends Effect.Effect<infer _A, infer _E, infer R> ? R
   : O extends Stream.Stream<infer _A, infer _E, infer R> ? R

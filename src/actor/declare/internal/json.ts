@@ -144,7 +144,7 @@ export const messageJsonOf = (Class: AnyClass, tag: string, subject: string): Js
   }
 }
 
-/** Effect 3 would make such a field the prototype of a record. The rule for access would see it, and the handler not. */
+/** Code that copies such a field sets a prototype. The rule for access and the handler could then see different values. */
 const namesPrototype = (json: unknown): boolean =>
   typeof json === "object" && json !== null &&
   (Object.hasOwn(json, "__proto__") || Object.values(json).some(namesPrototype))

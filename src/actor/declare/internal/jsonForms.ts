@@ -1,4 +1,4 @@
-/** The JSON form of a Schema. In Effect 3 it is the encoded side, and Effect 4 derives one. */
+/** The JSON form of a Schema. */
 import * as Schema from "effect/Schema"
 import type * as AST from "effect/SchemaAST"
 

@@ -1,6 +1,5 @@
 /** The types of messages and requests. `Actor` exports them. */
 import type * as Stream from "effect/Stream"
-import type * as OldSchema from "../../../old/Schema.js"
 
 declare const Answer: unique symbol
 
@@ -48,7 +47,6 @@ export interface Tagged {
  */
 export type Success<M> = M extends Asked<infer A, infer _F> ? A
   : M extends Streamed<infer A, infer F> ? Stream.Stream<A, F>
-  : M extends OldSchema.WithResult<infer A, infer _I, infer _F, infer _FI, infer _R> ? A
   : never
 
 /**
@@ -59,19 +57,15 @@ export type Success<M> = M extends Asked<infer A, infer _F> ? A
  */
 export type Failure<M> = M extends Asked<infer _A, infer F> ? F
   : M extends Streamed<infer _A, infer F> ? F
-  : M extends OldSchema.WithResult<infer _A, infer _I, infer F, infer _FI, infer _R> ? F
   : never
 
 /**
- * Any request, made by `Actor.Request` or by `Schema.TaggedRequest`.
+ * Any request that `Actor.Request` has made.
  *
  * @since 0.1.0
  * @category models
  */
-export type AnyRequest =
-  | Asked<unknown, unknown>
-  // `WithResult<unknown, ...>` would not match, because a Schema is invariant in its type
-  | (Tagged & { readonly [OldSchema.symbolWithResult]: unknown })
+export type AnyRequest = Asked<unknown, unknown>
 
 /** Any message class, also one made by `Schema.TaggedClass`. */
 export type AnyClass = abstract new(...args: never) => Tagged

@@ -1,24 +1,22 @@
 /** The types that an actor can have as its state. */
 import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
-import type * as Option from "effect/Option"
-import type * as Result from "effect/Result"
 
 export type StateOf<I> = I extends Effect.Effect<infer S, infer _E, infer _R> ? S : I
 
 /**
- * Rejects state types that are Effects. In Effect 3, `Option`, `Either`, `Exit`, `Ref` and `Deferred` are Effects, so
- * the actor would run such a state instead of storing it. The type checks the members of a union together: one such
+ * Rejects state types that are Effects. An `Exit` is one, for example, so the actor
+ * would run such a state instead of storing it. The type checks the members of a union together: one such
  * member makes the whole union invalid.
  */
 export type NotAState<I> = unknown extends I ? unknown : [
   Extract<
-    Extract<I, Option.Option<unknown> | Result.Result<unknown, unknown> | Exit.Exit<unknown, unknown>> | StateOf<I>,
+    Extract<I, Exit.Exit<unknown, unknown>> | StateOf<I>,
     Effect.Effect<unknown, unknown, unknown>
   >
 ] extends [never] ? unknown
 : {
-  readonly "a state cannot be an Effect, such as an Exit, or an Option or Either of Effect 3: it would be run": never
+  readonly "a state cannot be an Effect, such as an Exit: it would be run": never
 }
 
 type Literals = "" | 0 | 0n | true | readonly [Literals?, ...Literals[]] | { readonly [key: string]: Literals }

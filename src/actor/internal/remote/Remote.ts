@@ -12,7 +12,6 @@ import type { NodeId } from "../../../core/NodeId.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../network/Network.js"
-import * as OldEffect from "../../../old/Effect.js"
 import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
 import { Dispatcher } from "../../Dispatcher.js"
@@ -187,8 +186,8 @@ export class Remote implements PeerHost, RemoteNodes {
     })
     const greet = Effect.sync(() => waiting().forEach((peer) => peer.repeat()))
     if (waiting().length > 0) {
-      const greeting = OldEffect.repeatN(Effect.tap(greet, Durations.sleep(closeMillis / 20)), 19)
-      yield* Effect.interruptible(Standstill.duringStop(Effect.raceFirst(opened, greeting), Effect.void))
+      const greeting = Effect.replicateEffect(Effect.tap(greet, Durations.sleep(closeMillis / 20)), 20)
+      yield* Standstill.duringStop(Effect.raceFirst(opened, greeting), Effect.void)
     }
     this.isClosed = true
     const peers = [...this.peers.values()]

@@ -3,10 +3,10 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as NodeId from "../../../core/NodeId.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
-import { makeMutex } from "../../../fibers/Waits.js"
 import type { NetworkJoinError } from "../../../network/Network.js"
 import * as OldStream from "../../../old/Stream.js"
 import type { Listing } from "../../../services/consensus/internal/replica/members/machines.js"
@@ -46,7 +46,7 @@ export type StoredNames = Effect.Effect<ReadonlyArray<string>, { readonly messag
 export class Backups implements BackupRegistry {
   private readonly sources = new Set<BackupSource>()
   private readonly omitted = new Set<{ readonly name: string }>()
-  private readonly inTurn = makeMutex()
+  private readonly inTurn = Semaphore.makeUnsafe(1).withPermit
   private running = 0
 
   private constructor(

@@ -5,15 +5,16 @@
 import { PgClient } from "@effect/sql-pg/PgClient"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import { SqlClient } from "effect/sql/SqlClient"
-import { fiberHere, withFiber } from "../../../actor/internal/fiber.js"
+import { withFiber } from "../../../actor/internal/fiber.js"
 import { isOpenOn } from "../../../postgres/OpenTransactions.js"
 import { receiptTableOf, receiptTables } from "./ReceiptTable.js"
 import { type Limit, limitedParts } from "./statements.js"
 import { runningIn } from "./work.js"
 
 const isBackgroundWork = (): boolean => {
-  const fiber = fiberHere()
+  const fiber = Fiber.getCurrent()
   return fiber !== undefined && runningIn(fiber) !== undefined
 }
 

@@ -4,7 +4,6 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
-import { concurrently } from "../../../fibers/Waits.js"
 import * as OldStream from "../../../old/Stream.js"
 import { Attempt } from "../../actors/internal/jobs/Attempt.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
@@ -198,6 +197,6 @@ export const endedAmong = Effect.fnUntraced(function*(env: Environment, texts: R
     }
   }
   // the store answers concurrent reads together
-  const verdicts = yield* fresh(env, concurrently(all, ({ work }) => hasWorkEnded(work), 16))
+  const verdicts = yield* fresh(env, Effect.forEach(all, ({ work }) => hasWorkEnded(work), { concurrency: 16 }))
   return all.filter((_, index) => verdicts[index]).map(({ text }) => text)
 })

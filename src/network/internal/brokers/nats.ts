@@ -15,7 +15,6 @@ import { Buffer } from "node:buffer"
 import { createHash, randomBytes } from "node:crypto"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
-import { shielded } from "../../../fibers/Waits.js"
 import { makeStopwatch } from "../../../time/Durations.js"
 import { BrokerError } from "../../NetworkError.js"
 import { tlsProblem } from "../tls.js"
@@ -232,6 +231,6 @@ const reasonOf = (error: unknown): string => error instanceof Error ? error.mess
 const close = (connection: NatsConnection): Effect.Effect<void> =>
   Effect.promise(() => connection.flush().catch(() => {})).pipe(
     Effect.timeoutOption("1 second"),
-    shielded,
+    Effect.uninterruptible,
     Effect.andThen(Effect.promise(() => connection.close()))
   )

@@ -10,7 +10,6 @@ import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
-import { shielded } from "../../../fibers/Waits.js"
 import { driverOf, sharing } from "../../../postgres/driver.js"
 import { listenerOf } from "../../../postgres/listen.js"
 import { Runner } from "../../../postgres/runner.js"
@@ -183,7 +182,7 @@ export const makePostgres = (
       Effect.suspend(() => tell(waiting.splice(0))).pipe(
         Effect.timeoutOption("1 second"),
         Effect.ignore,
-        shielded
+        Effect.uninterruptible
       )
     )
     return yield* makeBrokered(options, packets, (node) => addressOf(options.cluster, node))

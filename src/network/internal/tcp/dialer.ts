@@ -11,7 +11,6 @@ import * as Schedule from "effect/Schedule"
 import type { NodeId } from "../../../core/NodeId.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
-import { cancellable } from "../../../fibers/Waits.js"
 import { makeStopwatch, sleep } from "../../../time/Durations.js"
 import { driverOf } from "../../../time/ScheduleDriver.js"
 import type { Address } from "../../TcpOptions.js"
@@ -85,7 +84,7 @@ const heardOf = ({ awaited }: Host, peer: NodeId): Effect.Effect<void> =>
 
 /** Ends when the connection has ended. Returns true if it was ever established. */
 const dial = (host: Host, peer: NodeId, addressOf: (attempt: number) => Address): Effect.Effect<boolean> =>
-  cancellable((resume) => {
+  Microtask.callback((resume) => {
     const attempts = new Set<Link>()
     let count = 0
     const onEnd = (wasEstablished: boolean): void => {

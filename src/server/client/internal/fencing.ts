@@ -5,10 +5,10 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import type { Transaction } from "../../../cluster/contract/keys.js"
 import { Transacted } from "../../../cluster/contract/keys.js"
 import * as Requests from "../../../fibers/Requests.js"
-import { makeMutex } from "../../../fibers/Waits.js"
 import type { LockLost, Unavailable } from "../ClientError.js"
 import { unavailable } from "./failures.js"
 import type { Members } from "./members.js"
@@ -23,9 +23,9 @@ export interface Fence {
   /** The key of the claim, and the revision that created it. */
   readonly key: string
   readonly token: number
-  readonly inTurn: ReturnType<typeof makeMutex>
+  readonly inTurn: Semaphore.Semaphore["withPermit"]
   /** Transactions in two steps take turns, because concurrent ones on the same keys would make each other begin again. */
-  readonly alone: ReturnType<typeof makeMutex>
+  readonly alone: Semaphore.Semaphore["withPermit"]
   readonly isLost: () => boolean
   /** Tells the holder that the claim has ended, and fails. */
   readonly lose: Effect.Effect<never, LockLost>
@@ -35,7 +35,7 @@ const maxRequests = 16
 
 /** Returns a function that bounds the writes of a holder in flight, because each needs a request of its own. */
 export const makeTurns = (): Fence["inTurn"] => {
-  const lanes = Array.from({ length: maxRequests }, makeMutex)
+  const lanes = Array.from({ length: maxRequests }, () => Semaphore.makeUnsafe(1).withPermit)
   let count = 0
   return (write) => lanes[count++ % maxRequests]!(write)
 }

@@ -10,12 +10,12 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import type { LockState } from "../../../cluster/contract/locks.js"
 import { Claim, Held } from "../../../cluster/contract/locks.js"
 import { pathProblem } from "../../../cluster/contract/terms.js"
 import { clampedMillis } from "../../../fibers/clamping.js"
 import * as Microtask from "../../../fibers/Microtask.js"
-import { makeMutex } from "../../../fibers/Waits.js"
 import * as Durations from "../../../time/Durations.js"
 import type { ReadError, WriteError } from "../ClientError.js"
 import { BadRequest, LeaseNotFound, LockLost, LockTimeout } from "../ClientError.js"
@@ -171,7 +171,7 @@ const granted = (members: Members, key: string, held: Held, ended: Effect.Effect
       key: keyOf(held),
       token,
       inTurn: makeTurns(),
-      alone: makeMutex(),
+      alone: Semaphore.makeUnsafe(1).withPermit,
       isLost: () => isLost,
       lose
     })

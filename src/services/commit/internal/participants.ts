@@ -19,7 +19,6 @@ import type { NodeId } from "../../../core/NodeId.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { interrupt } from "../../../fibers/resumption.js"
-import { shielded } from "../../../fibers/Waits.js"
 import { decodeSync } from "../../../network/Codec.js"
 import { RecoveryFailed } from "../../../node/NodeError.js"
 import type { Decision } from "../../../protocols/two-phase-commit/Durable.js"
@@ -270,7 +269,7 @@ export class Participants {
     return Effect.gen({ self: this }, function*() {
       this.isStopping = true
       if (this.unfinished().length > 0 && !hasFailed()) {
-        yield* shielded(Effect.raceFirst(drained, Standstill.deadline(drainMillis)))
+        yield* Effect.uninterruptible(Effect.raceFirst(drained, Standstill.deadline(drainMillis)))
       }
       const left = this.unfinished()
       if (left.length === 0) return

@@ -8,9 +8,9 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Semaphore from "effect/Semaphore"
 import { difference } from "../../../core/internal/trieDifference.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
-import { makeMutex } from "../../../fibers/Waits.js"
 import type { Entry } from "../../../protocols/key-value/Entries.js"
 import { entryOf } from "../../../protocols/key-value/Entries.js"
 import { KeyOrder } from "../../../protocols/key-value/KeyOrder.js"
@@ -113,7 +113,7 @@ export class KeyListing {
   private latest: Held<Version> | undefined
   /** The versions that have further pages, by revision. */
   private readonly kept = new Map<number, Held<Version>>()
-  private readonly oneAtATime = makeMutex()
+  private readonly oneAtATime = Semaphore.makeUnsafe(1).withPermit
 
   constructor(private readonly read: Read) {}
 

@@ -8,7 +8,6 @@ import * as Option from "effect/Option"
 import { clampedMillis } from "../../../fibers/clamping.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as OldEffect from "../../../old/Effect.js"
-import * as Durations from "../../../time/Durations.js"
 import type { LockClient } from "./client.js"
 import { watch } from "./forkDeadlock.js"
 import { Visit } from "./metrics.js"
@@ -77,11 +76,11 @@ const opened = (client: LockClient, left: Left): Effect.Effect<LockSession | Ref
       )
     )
   )
-  return left === undefined ? opened : Durations.patiently(OldEffect.timeoutTo(opened, {
+  return left === undefined ? opened : OldEffect.timeoutTo(opened, {
     duration: left(),
     onSuccess: (lockSession): LockSession | Refused => lockSession,
     onTimeout: (): Refused => ({ _tag: "Unavailable", reason: "NoLeader" })
-  }))
+  })
 }
 
 /**
@@ -90,7 +89,7 @@ const opened = (client: LockClient, left: Left): Effect.Effect<LockSession | Ref
 const answerTo = (lockSession: LockSession, request: Request, left: Left): Effect.Effect<Outcome> => {
   const ended = Microtask.callback<Outcome>((resume) => request.listen((outcome) => resume(Effect.succeed(outcome))))
   return left === undefined ? ended : Effect.flatMap(
-    Durations.patiently(Effect.timeoutOption(ended, left())),
+    Effect.timeoutOption(ended, left()),
     Option.match({
       onSome: Effect.succeed,
       onNone: () => {

@@ -12,7 +12,6 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Microtask from "../../../fibers/Microtask.js"
 import { type Entry, exclusive, type Grant, maxOrdinal } from "../../../protocols/lock/index.js"
-import * as Durations from "../../../time/Durations.js"
 import type { LockClient } from "./client.js"
 import { Visit } from "./metrics.js"
 import type { Held } from "./owner.js"
@@ -182,7 +181,7 @@ export class Cohorts {
       const patient = options.timeout === undefined
         ? place.ended
         : Effect.map(
-          Durations.patiently(Effect.timeoutOption(place.ended, options.timeout)),
+          Effect.timeoutOption(place.ended, options.timeout),
           Option.getOrElse(() => place.giveUp())
         )
       const abandon = Effect.sync(() => {

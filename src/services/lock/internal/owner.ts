@@ -11,7 +11,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
-import { setFiberRef, withFiber } from "../../../actor/internal/fiber.js"
+import { setReference, withFiber } from "../../../actor/internal/fiber.js"
 import { join } from "../../../core/Names.js"
 import type { Entry, Grant, Mode } from "../../../protocols/lock/index.js"
 import { isReentrant } from "../../../protocols/lock/index.js"
@@ -164,9 +164,9 @@ export const runIn = <A, E, R>(
       lock,
       around: place
     }
-    setFiberRef(fiber, bodies, here)
+    setReference(fiber, bodies, here)
     return Effect.flatMap(Effect.exit(body), (exit) => {
-      setFiberRef(fiber, bodies, place)
+      setReference(fiber, bodies, place)
       return Effect.andThen(lock.end(), exit)
     })
   })

@@ -14,7 +14,6 @@ import type { InvalidSettings } from "../../../../cluster/internal/settings/sett
 import { describeFolder } from "../../../../cluster/internal/storeFolder.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
-import * as Durations from "../../../../time/Durations.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
 
 /** How long a start waits for the check. A node whose disk is full gets no answer, and must start to give a backup. */
@@ -35,7 +34,7 @@ export const guardUnused = (
     const ban = refusalOfNewStore(causeOf(plan), plan.ban, "If a restore has failed, repeat it. ")
     const findUnused = Effect.map(store.coordinate([], []), ({ partitions }) => isUnused(partitions))
     if (plan.store._tag !== "Raft") {
-      const inTime = Durations.patiently(Effect.timeout(findUnused, startMillis))
+      const inTime = Effect.timeout(findUnused, startMillis)
       if (yield* Effect.orElseSucceed(inTime, () => false)) return yield* refusal(ban)
     }
     const warn = yield* Effect.cached(ObservedLog.warning(`synod: ${ban}`))

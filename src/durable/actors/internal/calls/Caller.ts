@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"
 import { onInterruption } from "../../../../actor/internal/actorFiber.js"
-import { type AnyFiber, type Asker, askerOf, awaitAnswer, withStatus } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, type Asker, askerOf, awaitAnswer, withFiber } from "../../../../actor/internal/fiber.js"
 import { safe } from "../../../../core/internal/safeText.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { isImporter, obstacleOf } from "../../../../protocols/durable-actors/Imports.js"
@@ -109,9 +109,9 @@ export class Caller {
 
   /** Like `call`, but no model check can hold it back. */
   send(outgoing: OutgoingCall): Result {
-    return withStatus((fiber: AnyFiber, status?: Parameters<typeof askerOf>[1]) => {
+    return withFiber((fiber: AnyFiber) => {
       checkRequest(fiber.context, outgoing.body)
-      const asker = askerOf(fiber, status)
+      const asker = askerOf(fiber)
       return awaitAnswer(fiber, asker, (resume) => this.begin(outgoing, asker, resume)) as Result // `begin` resumes it with one
     })
   }

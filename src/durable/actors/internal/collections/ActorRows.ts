@@ -6,7 +6,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Microtask from "../../../../fibers/Microtask.js"
-import { eagerly } from "../../../../fibers/Waits.js"
 import type { Epoch, Row } from "../partition/Epoch.js"
 import { behind, beyondAll, contains, type Interval, orderOf } from "../rows/sortKeys.js"
 import type { Reader } from "../runtime/Reads.js"
@@ -107,10 +106,9 @@ export class ActorRows {
   }
 
   /** Waits for a read of the store. The end of the epoch ends the wait, also of a handler that cannot be interrupted. */
-  private wait<A>(begin: (reader: Reader, onValue: (value: A) => void) => void, isShort = false): Effect.Effect<A> {
+  private wait<A>(begin: (reader: Reader, onValue: (value: A) => void) => void): Effect.Effect<A> {
     const { epoch } = this.actor
-    const waitFor: typeof eagerly = isShort ? eagerly : Microtask.callback
-    return forOwnRows(waitFor<A>((resume) => {
+    return forOwnRows(Microtask.callback<A>((resume) => {
       if (!epoch.isOpen) return resume(Effect.interrupt)
       const onEnd = this.stalls.begin()
       const reader = { isOpen: true, abort: epoch.abort }
@@ -158,7 +156,7 @@ export class ActorRows {
           if (--left === 0) end()
         }
       })))
-    }, keys.length === 1)
+    })
   }
 
   /** The bounds of the interval are keys of the store. */

@@ -4,7 +4,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Microtask from "../../../../fibers/Microtask.js"
-import { concurrently } from "../../../../fibers/Waits.js"
 import { isUndeclared } from "../../../../network/codec/translation/edits.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { Task } from "../activation/TaskItem.js"
@@ -120,8 +119,8 @@ export class Conversion {
       const stale = rows.filter((row) =>
         (row.state !== undefined && !carriers.isCurrent(type, row.state)) || this.removedFrom(row).length > 0
       )
-      yield* concurrently(stale, ({ id }) => this.actor(id, []), Infinity)
-      for (const count of yield* concurrently(rows, (row) => pass.rows(row, true), 16)) {
+      yield* Effect.forEach(stale, ({ id }) => this.actor(id, []), { concurrency: "unbounded" })
+      for (const count of yield* Effect.forEach(rows, (row) => pass.rows(row, true), { concurrency: 16 })) {
         this.converted += count
       }
       return end
@@ -137,7 +136,7 @@ export class Conversion {
           keys.set(one.id, [...keys.get(one.id) ?? [], key])
         }
       }
-      yield* concurrently([...keys], (one) => this.actor(...one), Infinity)
+      yield* Effect.forEach([...keys], (one) => this.actor(...one), { concurrency: "unbounded" })
     })
   }
 

@@ -7,7 +7,6 @@
  */
 import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
-import { concurrently } from "../../../../fibers/Waits.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { pageRows, Pass, type Site, type Work } from "../passes/Pass.js"
@@ -84,7 +83,7 @@ export class Sweep {
         .filter(hasOnlyNumbers)
         .map(({ id }) => id)
 
-      const steps = yield* concurrently(ids, (id) => pass.step(id, { edit }), pageRows)
+      const steps = yield* Effect.forEach(ids, (id) => pass.step(id, { edit }), { concurrency: pageRows })
       for (const id of ids) this.release(actorKey(type.name, id))
       if (steps.includes(false)) return false
 

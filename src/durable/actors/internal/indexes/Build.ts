@@ -8,7 +8,6 @@
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import { interrupt } from "../../../../actor/internal/fiber.js"
-import { concurrently } from "../../../../fibers/Waits.js"
 import * as Durations from "../../../../time/Durations.js"
 import { documentOf, keepsJson } from "../partition/json.js"
 import { Pass, type Site, type Work } from "../passes/Pass.js"
@@ -268,7 +267,7 @@ export class Build {
         yield* pass.earlierSteps
         const { end, rows } = yield* pass.actors(after)
         const counts = yield* turns.withPermits(1)(
-          concurrently(rows, (row) => pass.rows(row, false), 16)
+          Effect.forEach(rows, (row) => pass.rows(row, false), { concurrency: 16 })
         )
         if (this.rowsObstacle !== undefined || counts.some((count) => count > 0)) this.reopenJson()
         after = end
@@ -321,7 +320,7 @@ export class Build {
         stale.push([row.id, isSameDerived(row, { ...derived, json: row.json }) ? this.jsonPass : pass])
       }
       const rewrite = ([id, one]: (typeof stale)[number]) => one.step(id, { edit: () => {}, rewrites: "derived" })
-      yield* concurrently(stale, rewrite, Infinity)
+      yield* Effect.forEach(stale, rewrite, { concurrency: "unbounded" })
     })
   }
 }

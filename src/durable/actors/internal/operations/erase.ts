@@ -1,7 +1,6 @@
 /** A purge at the owner of its actor. The actor stays paused until the last commit, so no message meets a part of it. */
 import * as Effect from "effect/Effect"
 import * as Microtask from "../../../../fibers/Microtask.js"
-import { concurrently } from "../../../../fibers/Waits.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../../time/Durations.js"
 import { TaskItem } from "../activation/TaskItem.js"
@@ -59,7 +58,7 @@ const eachRow = (
     const range = { table, partition: epoch.partition, before: prefix + afterAllKeys, limit: 256 }
     for (let after: string | undefined = prefix; after !== undefined;) {
       const { hasMore, rows }: Page = (yield* epoch.env.store.scan([{ ...range, after }]))[0]!
-      yield* concurrently(rows, ([key, value]) => visit(key, value), range.limit)
+      yield* Effect.forEach(rows, ([key, value]) => visit(key, value), { concurrency: range.limit })
       yield* epoch.commit({})
       after = hasMore ? rows.at(-1)![0] : undefined
     }

@@ -2,7 +2,6 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { Ring } from "../../../../actor/internal/Ring.js"
-import { concurrently } from "../../../../fibers/Waits.js"
 import { ownedTables, sharedTables, type Table } from "../../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../../time/Durations.js"
 import { textOf } from "../errors.js"
@@ -134,7 +133,7 @@ export class Reads {
         onFailure: (error) => void errors.push(error)
       })
     return Effect.flatMap(
-      concurrently([...suspects.values()], finds, maxSuspects),
+      Effect.forEach([...suspects.values()], finds, { concurrency: maxSuspects }),
       (found) =>
         errors.length > 1 && !found.includes(true) ? Effect.fail(errors[0]!) : Effect.sync(() => suspects.clear())
     )

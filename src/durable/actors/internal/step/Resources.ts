@@ -6,7 +6,7 @@ import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import { closeEmpty, hasFinalizers, makeScope } from "../../../../actor/internal/fiber.js"
+import { closeEmpty, hasFinalizers } from "../../../../actor/internal/fiber.js"
 import { safe } from "../../../../core/internal/safeText.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import type { Tasks } from "../runtime/Tasks.js"
@@ -50,7 +50,7 @@ export class Resources {
     const { current } = this
     if (current !== undefined && !hasFinalizers(current)) return current
     if (current !== undefined) this.keep(current)
-    return this.current = makeScope()
+    return this.current = Scope.makeUnsafe()
   }
 
   /** Keeps the Scope of `onWake` also while it is empty, because a program may add to it later. */

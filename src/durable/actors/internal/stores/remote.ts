@@ -96,11 +96,11 @@ class Caller {
       const call = callOf(server)
       const patience = millis ?? this.patience.get(call._tag) ?? minPatienceMillis
       const begun = this.now()
-      const answered = Durations.patiently(OldEffect.timeoutTo(this.request(server, call), {
+      const answered = OldEffect.timeoutTo(this.request(server, call), {
         duration: patience,
         onSuccess: (answer): Answer | undefined => answer,
         onTimeout: () => undefined
-      }))
+      })
       return Effect.flatMap(answered, (answer) => {
         const wanted = answer === undefined ? 2 * patience : 3 * (this.now() - begun)
         this.patience.set(call._tag, Math.min(maxPatienceMillis, Math.max(minPatienceMillis, wanted)))

@@ -9,10 +9,10 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
-import { makeMutex } from "../../../../fibers/Waits.js"
 import { type HasRest, readRest } from "../../../../services/consensus/internal/replica/logRest.js"
 import {
   type HasStored,
@@ -58,7 +58,7 @@ const whileFull = (problem = ""): string =>
   "leave the process running: it continues by itself when it can write again"
 
 /** Holds a mutex until the scope closes. */
-const holding = (mutex: ReturnType<typeof makeMutex>): Effect.Effect<void, string, Scope.Scope> =>
+const holding = (mutex: Semaphore.Semaphore["withPermit"]): Effect.Effect<void, string, Scope.Scope> =>
   Effect.gen(function*() {
     const held = yield* Deferred.make<void>()
     yield* Microtask.forkScoped(
@@ -84,7 +84,7 @@ export const reopening = <S, C, R, Needs>(
     /** Why the replica cannot start again. */
     let problem: string | undefined
     /** Held while the files are closed, opened, or read by a backup. */
-    const files = makeMutex()
+    const files = Semaphore.makeUnsafe(1).withPermit
     const now = yield* Durations.makeStopwatch
     let trialEnd = -Infinity
     const reopen = files(Effect.map(open, (next) => {

@@ -52,7 +52,7 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
     let heard: number | undefined
     const recorded = yield* Effect.scoped(Effect.gen(function*() {
       if (wished === undefined) yield* askOthers(network, node, nodes, (found) => heard = found)
-      return Option.getOrUndefined(yield* Effect.option(Durations.patiently(Effect.timeout(record, startMillis))))
+      return Option.getOrUndefined(yield* Effect.option(Effect.timeout(record, startMillis)))
     }))
     if (recorded !== undefined) yield* checkRecorded(wished, recorded) ?? Effect.void
     const partitions = recorded ?? wished ?? heard ?? defaultPartitions

@@ -28,9 +28,6 @@ const latest = briefly({ level: "linearizable" })
 /** It sees everything that an earlier command or read of this node has seen, and sends no message. */
 export const local = briefly({ level: "sequential" })
 
-/** For the read of one row. Longer reads let other fibers run. */
-const eager = { ...local, isEager: true }
-
 export const failure = ({ message }: Unavailable | OutcomeUnknown) => new ActorStoreError({ detail: message })
 
 /**
@@ -142,7 +139,7 @@ export const serviceOf = (backend: Backend, settings: Settings): ActorStoreServi
         : Effect.mapError(read((rows) => batches.map((batch) => verdictOf(rows, batch)), latest), failure)),
     get: (keys) =>
       Effect.mapError(
-        read((rows) => keys.map((key) => valueOf(rows, key)), keys.length === 1 ? eager : local),
+        read((rows) => keys.map((key) => valueOf(rows, key)), local),
         failure
       ),
     scan: (ranges) => Effect.mapError(read((rows) => pagesOf(rows, ranges), local), failure),

@@ -8,7 +8,7 @@ import * as Scope from "effect/Scope"
 import type { EventEmitter } from "node:events"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import type { Duplex } from "node:stream"
-import { type AnyFiber, closeEmpty, forkerOf, interruptAll, makeScope } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, closeEmpty, forkerOf, interruptAll } from "../../../../actor/internal/fiber.js"
 import type { App } from "../../../../cluster/http/Endpoints.js"
 import { interrupt } from "../../../../fibers/resumption.js"
 import { appOf, type Parts } from "../app.js"
@@ -98,7 +98,7 @@ const track = (fibers: Set<AnyFiber>, fiber: AnyFiber): void => {
 
 /** A response that is cut short loses its connection, so that no client takes it for complete. */
 const respond = (app: App, request: HttpServerRequest, outgoing: ServerResponse, failures: Failures) => {
-  const scope = makeScope()
+  const scope = Scope.makeUnsafe()
   const written = Effect.flatMap(app, (response) => write(outgoing, response))
   const served = Effect.updateContext(
     written,

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import { type AnyFiber, fork, makeScope, type References } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, fork, type References } from "../../../../actor/internal/fiber.js"
 import { interrupt } from "../../../../fibers/resumption.js"
 import type { Update } from "../feeds/types.js"
 import type { Frame, Link } from "../links/Link.js"
@@ -181,7 +181,7 @@ export class Requests {
       : server.events(session, payload as Payload<"Events">)
     this.run(
       request,
-      Effect.match(Scope.provide(subscribe, request.scope = makeScope()), {
+      Effect.match(Scope.provide(subscribe, request.scope = Scope.makeUnsafe()), {
         onSuccess: (follower) => {
           if (this.isOpen(request)) request.pump = new Pump(server.pumps, follower, request)
         },

@@ -13,7 +13,6 @@ import * as Microtask from "../../../../fibers/Microtask.js"
 import * as Requests from "../../../../fibers/Requests.js"
 import { interrupt } from "../../../../fibers/resumption.js"
 import type { TaskCounts } from "../../../../fibers/Surroundings.js"
-import { cancellable } from "../../../../fibers/Waits.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
 import { Rounds } from "../../../actors/internal/step/Rounds.js"
@@ -213,7 +212,7 @@ export class Run {
   /** A wait of a fiber of the body. The end of the run interrupts it, also in an uninterruptible region. */
   private park<A>(register: (answer: (value: A) => void) => (() => void) | void): Effect.Effect<A> {
     // a question that outlived its fiber would suspend a run that still works, and nothing would wake it
-    return cancellable<A>((resume) => {
+    return Microtask.callback<A>((resume) => {
       if (this.isAbandoned) {
         resume(Effect.interrupt)
         return Effect.void

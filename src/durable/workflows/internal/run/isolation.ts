@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
-import { type AnyFiber, closeEmpty, makeScope } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, closeEmpty } from "../../../../actor/internal/fiber.js"
 import { closeIfEmpty } from "../../../../fibers/Finalizers.js"
 import { type Services, surrounded } from "../../../../fibers/Surroundings.js"
 import { Complete, type Instance, intoResult, type Result } from "../effectWorkflows.js"
@@ -13,7 +13,7 @@ import type { AnyExit } from "../exits.js"
 /** Returns the instance for an activity. `WorkflowInstance.initial` would run a fiber to make its Scope. */
 export const instanceWithin = (outer: Instance): Instance => ({
   ...outer,
-  scope: makeScope(),
+  scope: Scope.makeUnsafe(),
   suspended: false,
   abandoned: false,
   failed: false,
@@ -35,7 +35,7 @@ export const isolated = (
   outlast: (child: AnyFiber) => Effect.Effect<AnyExit> | undefined
 ): Effect.Effect<Result> =>
   Effect.suspend(() => {
-    const scope = makeScope()
+    const scope = Scope.makeUnsafe()
     const conclude = (exit: AnyExit): Effect.Effect<Result> => {
       if (exit._tag === "Success" && closeEmpty(scope, exit) && closeIfEmpty(instance.scope, exit)) {
         return Effect.succeed(new Complete({ exit }))

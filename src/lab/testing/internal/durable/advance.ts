@@ -61,7 +61,7 @@ export const advanceTestClock = (duration: Duration.Input): Effect.Effect<void, 
       if (now >= end) return
       const sleeps = [...yield* testClock.sleeps].filter((due) => due > now)
       now = sleeps.reduce((first, due) => Math.min(first, due), Math.min(end, now + rest))
-      yield* now < end ? Clocks.setTimeAtOnce(testClock, now) : testClock.setTime(now)
+      yield* testClock.setTime(now)
     }
     return yield* Effect.die(new Error(`one \`advance\` has met ${maxStops} timers. Advance by less`))
   }))

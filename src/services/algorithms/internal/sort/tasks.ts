@@ -8,9 +8,9 @@ import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import * as path from "node:path"
 import type { NodeId } from "../../../../core/NodeId.js"
-import { makeMutex } from "../../../../fibers/Waits.js"
 import * as BulkFrames from "../../../../network/BulkFrames.js"
 import type { Network, NetworkJoinError } from "../../../../network/Network.js"
 import * as Kinds from "../../../../protocols/sort/Kinds.js"
@@ -91,7 +91,7 @@ type Wanted = Extract<Event<Plain>, { readonly _tag: "Wanted" }>
 /** The tasks in progress. */
 class Tasks {
   private readonly works = new Map<string, Worker.Work>()
-  private readonly changing = makeMutex()
+  private readonly changing = Semaphore.makeUnsafe(1).withPermit
   /** For each coordinator, the last event that begins or ends an attempt. */
   private readonly latest = new Map<string, Event<Plain>>()
 

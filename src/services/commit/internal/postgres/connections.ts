@@ -13,13 +13,13 @@ import type * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { Connection } from "effect/sql/SqlConnection"
 import type { SqlError } from "effect/sql/SqlError"
 import { randomInt } from "node:crypto"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
-import { makeMutex } from "../../../../fibers/Waits.js"
 import { sqlError } from "../../../../postgres/client.js"
 import { boolean, onlyRow, orNull, reading, type Rows, text } from "../../../../postgres/columns.js"
 import { driverOf, sharing } from "../../../../postgres/driver.js"
@@ -87,9 +87,9 @@ export class Access {
   private source: Sessions
   /** Further connections, for the time when the spare one is in use. Undefined without a driver. */
   private further: Sessions | undefined
-  private readonly examination = makeMutex()
+  private readonly examination = Semaphore.makeUnsafe(1).withPermit
   /** No branch overtakes another, or it could wait for a transaction whose second branch waits for its connection. */
-  private readonly inTurn = makeMutex()
+  private readonly inTurn = Semaphore.makeUnsafe(1).withPermit
   private readonly sessions: Sessions = (...all) =>
     ((this.spare.isBusy ? this.further : undefined) ?? this.spare.sessions)(...all)
 

@@ -9,7 +9,6 @@
 import * as Effect from "effect/Effect"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
-import { shielded } from "../../../../fibers/Waits.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../AtomicCommit.js"
 
@@ -52,6 +51,6 @@ export class Waiters {
       Durations.sleep(drainMillis),
       ObservedLog.warning("The node stops while a callback of sql.afterCommit still runs. Its statements may fail.")
     )
-    return Effect.asVoid(shielded(Effect.raceFirst(done, late)))
+    return Effect.asVoid(Effect.uninterruptible(Effect.raceFirst(done, late)))
   })
 }

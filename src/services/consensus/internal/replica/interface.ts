@@ -11,12 +11,10 @@ import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
-import { eagerly } from "../../../../fibers/Waits.js"
 import type { ProtocolNode } from "../../../../node/ProtocolNode.js"
 import * as OldEffect from "../../../../old/Effect.js"
 import type { Remembering } from "../../../../protocols/replication/Origin.js"
 import type { Administration, Answered } from "../../../../protocols/replication/Types.js"
-import * as Durations from "../../../../time/Durations.js"
 import { heldBy } from "../../../internal/heldLocks.js"
 import {
   AdministrationRefused,
@@ -92,15 +90,13 @@ const administer = (
       }
       return Effect.andThen(Effect.sleep(backoff(number)), Effect.suspend(() => attempt(number + 1)))
     })
-  return Durations.patiently(
-    Effect.timeoutOrElse(Effect.suspend(() => attempt(1)), {
-      duration: timeoutMillis,
-      orElse: () =>
-        Effect.fail(
-          isOpen || isInFlight ? new OutcomeUnknown({ reason: "Deadline" }) : new Unavailable({ reason: "NoLeader" })
-        )
-    })
-  )
+  return Effect.timeoutOrElse(Effect.suspend(() => attempt(1)), {
+    duration: timeoutMillis,
+    orElse: () =>
+      Effect.fail(
+        isOpen || isInFlight ? new OutcomeUnknown({ reason: "Deadline" }) : new Unavailable({ reason: "NoLeader" })
+      )
+  })
 }
 
 const unknown = (reason: OutcomeUnknown["reason"]) => Effect.fail(new OutcomeUnknown({ reason }))
@@ -146,10 +142,11 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
           : underLocks.propose(locks, command, timeout)
       }),
     read: <A>(f: (state: S, revision: number) => A, options?: BriefOptions) => {
-      const waitFor: typeof eagerly = options?.isEager === true ? eagerly : Microtask.callback
       const timeout = millisOf(options?.timeout) ?? patience
       const within = (millis: number) =>
-        waitFor<A, Unavailable>((resume) => client.reads.read(f, resume, options?.level, millis, options?.isBrief))
+        Microtask.callback<A, Unavailable>((resume) =>
+          client.reads.read(f, resume, options?.level, millis, options?.isBrief)
+        )
       if (underLocks === undefined || options?.level === "stale" || options?.level === "sequential") {
         return within(timeout)
       }

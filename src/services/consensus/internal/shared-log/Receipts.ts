@@ -23,7 +23,6 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Semaphore from "effect/Semaphore"
-import { shielded } from "../../../../fibers/Waits.js"
 import { isUndeclared } from "../../../../network/codec/translation/edits.js"
 import * as Durations from "../../../../time/Durations.js"
 import * as Standstill from "../../../../time/Standstill.js"
@@ -113,7 +112,7 @@ export class Receipts<S, C, R> {
       // the other nodes may still outvote this release. Without their decision the stop is like a kill
       for (let tries = 0; tries < 4 && !(yield* this.saveAt(this.attempted, true)); tries++) yield* Durations.sleep(500)
     })
-    return Effect.asVoid(shielded(Effect.raceFirst(Effect.exit(save), Standstill.deadline(stopMillis))))
+    return Effect.asVoid(Effect.uninterruptible(Effect.raceFirst(Effect.exit(save), Standstill.deadline(stopMillis))))
   })
 
   private write(position: number) {

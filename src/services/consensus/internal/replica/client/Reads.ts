@@ -44,8 +44,6 @@ const maxInflight = 4
  */
 export interface BriefOptions extends ReadOptions {
   readonly isBrief?: boolean
-  /** The fiber does not yield if the local state can answer at once. */
-  readonly isEager?: boolean
   /** A local read that is served also while the node has a rival, because its result reaches no caller as an answer. */
   readonly despiteRival?: boolean
 }

@@ -15,10 +15,10 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
+import * as Semaphore from "effect/Semaphore"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import { PageLost } from "../../../../../core/Pages.js"
 import * as Microtask from "../../../../../fibers/Microtask.js"
-import { makeMutex } from "../../../../../fibers/Waits.js"
 import { type Codec, Reader, Writer } from "../../../../../network/Codec.js"
 import * as OldEffect from "../../../../../old/Effect.js"
 import { statesName } from "../../../../../storage/internal/FileStorage.js"
@@ -95,7 +95,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   /** The highest folder that was dropped. Its deletion may be in progress, so no later copy takes its number. */
   private dropped = 0
   /** Held while a folder is opened or deleted. The next lifetime would otherwise open it meanwhile. */
-  private readonly changing = makeMutex()
+  private readonly changing = Semaphore.makeUnsafe(1).withPermit
   private readonly exchange = new DiskExchange(() => {
     const held = this.held ?? this.initial
     return this.damageOf(held) === undefined ? this.opened.get(held.folder)?.ledger.state : undefined

@@ -11,9 +11,9 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
+import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as Microtask from "../../../../../fibers/Microtask.js"
-import { makeMutex } from "../../../../../fibers/Waits.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../../SharedLogError.js"
 import { type Answers, type Method, resultOf, txnMessage, type WatchMessage } from "./messages.js"
 import type { Options } from "./options.js"
@@ -91,7 +91,7 @@ class Login {
   token: string | undefined
   /** Whether the first login is still to come. Without a token, etcd takes the name of a certificate for the user. */
   isDue: boolean
-  private readonly inTurn = makeMutex()
+  private readonly inTurn = Semaphore.makeUnsafe(1).withPermit
   private refusal: LogRefused | undefined
 
   constructor(
