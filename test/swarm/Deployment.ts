@@ -2,10 +2,10 @@
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as HashMap from "effect/HashMap"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
+import * as References from "effect/References"
 import { algorithmOf } from "../../src/cluster/internal/algorithms.js"
 import { NodeParts } from "../../src/cluster/internal/foundation.js"
 import { SimulatedNode } from "../../src/cluster/internal/simulated.js"
@@ -16,8 +16,6 @@ import type { ConsensusService, Machine, Replica } from "../../src/services/cons
 import { Consensus } from "../../src/services/consensus/ReplicatedStateMachine.js"
 import type { Pages } from "../../src/storage/Pages.js"
 import { Storage } from "../../src/storage/Storage.js"
-import * as OldLayer from "../old/Layer.js"
-import * as OldLogger from "../old/Logger.js"
 import { nodeLayer } from "./clusterNode.js"
 import { names } from "./configuration.js"
 import { PageUse } from "./judges/PageUse.js"
@@ -176,15 +174,15 @@ export class Deployment {
   private onNode({ closed, replicas, start }: Host): Layer.Layer<never, unknown> {
     const { plans } = this.parts
     const register = registering(replicas, closed)
-    const node = OldLayer.map(
+    const node = Layer.flatMap(
       nodeLayer(this.run.configuration, start, plans.find(({ nodeOptions }) => nodeOptions)?.nodeOptions),
       (services) => {
         // durable actors take their consensus from the parts, which the type of the layer hides
         const parts = Option.getOrThrow(Context.getOption(services, NodeParts))
-        return services.pipe(
+        return Layer.succeedContext(services.pipe(
           Context.add(Consensus, register(Context.get(services, Consensus))),
           Context.add(NodeParts, { ...parts, consensus: parts.consensus && register(parts.consensus) })
-        )
+        ))
       }
     )
     const layers = plans.map((plan) => plan.layerOnNode?.(start) ?? plan.layer(start, node))
@@ -222,14 +220,15 @@ export class Deployment {
   }
 
   private loggerOf(host: Host): Logger.Logger<unknown, void> {
-    return OldLogger.make(({ annotations, cause, logLevel, message }) => {
+    return Logger.make(({ cause, fiber, logLevel, message }) => {
+      const annotations = fiber.getRef(References.CurrentLogAnnotations)
       const text = [message, ...Cause.prettyErrors(cause).map((error) => `${error.name}: ${error.message}`)].join(": ")
-      const actor = Option.getOrElse(HashMap.get(annotations, "actor"), () => "")
+      const actor = annotations["actor"] ?? ""
       const hasCrashed = actor === ""
         ? Cause.hasDies(cause)
         : host.replicas.length > 0 && /protocol|node/.test(`${actor}`)
-      this.run.tell(`${host.start.node} logs ${logLevel.label}: ${text} ${actor}`)
-      if (hasCrashed || (logLevel._tag === "Error" && HashMap.has(annotations, "machine"))) {
+      this.run.tell(`${host.start.node} logs ${logLevel}: ${text} ${actor}`)
+      if (hasCrashed || (logLevel === "Error" && "machine" in annotations)) {
         this.listener?.onAlarm(host, text)
       }
     })

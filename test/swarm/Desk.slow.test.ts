@@ -1,5 +1,6 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import { expect, it } from "vitest"
 import * as ActorRef from "../../src/actor/ActorRef.js"
 import * as ActorSystem from "../../src/actor/ActorSystem.js"
@@ -17,7 +18,7 @@ it("a desk that is stopped while it hires a worker does not crash", async () => 
     for (let i = 0; i < 5; i++) yield* Effect.forkChild(Effect.ignore(ActorRef.ask(ref, new Hire())))
     yield* Effect.repeat(Effect.yieldNow, { times: 3 })
     yield* ActorSystem.stop(ref)
-    return (yield* Effect.flatten(end.await)).reason._tag
+    return (yield* Fiber.join(end)).reason._tag
   }).pipe(Effect.provide(ActorSystem.layerLocal()))
   for (let seed = 1; seed <= 40; seed++) {
     const { exit } = await Effect.runPromise(Deterministic.run(program, { seed }))

@@ -1,6 +1,6 @@
 /** What happens in one run: the features that took effect, the rare events, the violations and the story. */
 import * as Effect from "effect/Effect"
-import * as OldEffect from "../old/Effect.js"
+import * as Fiber from "effect/Fiber"
 import type { Draws } from "./Draws.js"
 
 export interface Violation {
@@ -73,7 +73,13 @@ export class Observations {
         Effect.sleep(boundMillis),
         () => this.violation(typeof property === "string" ? property : property(), `${last}`)
       )
-      return this.violations.length > 0 ? Effect.void : Effect.raceFirst(OldEffect.disconnect(attempts), late)
+      // the bound must hold also for an attempt that cannot be interrupted
+      const waiting = Effect.acquireUseRelease(
+        Effect.forkDetach(attempts),
+        (fiber) => Effect.raceFirst(Fiber.join(fiber), late),
+        (fiber) => Effect.sync(() => fiber.interruptUnsafe())
+      )
+      return this.violations.length > 0 ? Effect.void : waiting
     })
   }
 }

@@ -3,16 +3,15 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { fingerprint } from "../../src/core/Canonical.js"
 import { encodeSync } from "../../src/network/Codec.js"
-import * as OldEffect from "../old/Effect.js"
 import type { Deployment, Replicated } from "./Deployment.js"
 
 type Obstacle = Effect.Effect<string | undefined>
 
 /** Returns the first obstacle, and runs no later check. */
 export const firstOf = <A>(all: ReadonlyArray<A>, check: (one: A) => Obstacle): Obstacle =>
-  OldEffect.reduce(
+  Effect.reduce(
     all,
-    undefined as string | undefined,
+    (): string | undefined => undefined,
     (found, one) => found === undefined ? check(one) : Effect.succeed(found)
   )
 

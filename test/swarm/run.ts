@@ -2,7 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type * as Option from "effect/Option"
+import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import * as Choice from "../../src/core/Choice.js"
 import * as Deterministic from "../../src/lab/testing/Deterministic.js"
@@ -280,17 +280,13 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
     const operator = new Operator(runOf("operator"), deployment, ground, plans, addsMachine)
     const watchdog = new Watchdog(runOf("watchdog"), deployment)
     yield* operator.begin
-    const ends = (
-      property: string,
-      fiber: { readonly poll: Effect.Effect<Option.Option<Exit.Exit<unknown>>> },
-      obstacle: () => string
-    ) =>
+    const ends = (property: string, fiber: Fiber.Fiber<unknown>, obstacle: () => string) =>
       run.eventually(
         property,
-        Effect.flatMap(
-          fiber.poll,
-          (exit) => exit._tag === "None" ? Effect.sync(obstacle) : Effect.as(exit.value, undefined)
-        )
+        Effect.suspend(() => {
+          const exit = fiber.pollUnsafe()
+          return exit === undefined ? Effect.sync(obstacle) : Effect.as(exit, undefined)
+        })
       )
 
     yield* Effect.scoped(Effect.gen(function*() {

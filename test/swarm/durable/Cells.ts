@@ -1,8 +1,8 @@
 /** The well-behaved actors of the load. They are specimens of the joints, with sends, reminders, jobs and events. */
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import type { Process } from "../../../src/lab/testing/internal/Process.js"
-import * as OldSchedule from "../../old/Schedule.js"
 import { type Calls, hasFailed } from "./Calls.js"
 import type { Finding } from "./Finding.js"
 import { type Ground, type LoadRun, runOn } from "./Ground.js"
@@ -67,7 +67,7 @@ export class Cells {
       if (length < maxAttempts) violation("a job follows its Schedule", `${plan} had ${length} attempts`)
       return messageOf(plan, cause)
     }
-    const retry = OldSchedule.fromDelays(tempo / 4, tempo / 2)
+    const retry = Schedule.concat(Schedule.duration(tempo / 4), Schedule.duration(tempo / 2))
     return {
       events: Schema.Int,
       keptEvents,

@@ -13,7 +13,6 @@ import type { Process } from "../../../src/lab/testing/internal/Process.js"
 import * as Nodes from "../../../src/lab/testing/Nodes.js"
 import type { Network } from "../../../src/network/Network.js"
 import type { Storage } from "../../../src/storage/Storage.js"
-import * as OldLogger from "../../old/Logger.js"
 import type { Stage } from "./Setting.js"
 import { Stubborn } from "./Stubborn.js"
 
@@ -81,13 +80,13 @@ export class Cluster {
   }
 
   private loggerOf(node: string): Logger.Logger<unknown, void> {
-    return OldLogger.make(({ cause, logLevel, message }) => {
-      const text = [message, ...(cause.reasons.length === 0) ? [] : [Cause.squash(cause)]].join(": ")
-      this.stage.tell(`${node} logs ${logLevel.label}: ${text}`)
+    return Logger.make(({ cause, logLevel, message }) => {
+      const text = [message, ...cause.reasons.length === 0 ? [] : [Cause.squash(cause)]].join(": ")
+      this.stage.tell(`${node} logs ${logLevel}: ${text}`)
       this.stubborn.onLog(node, text)
       this.onLog?.(text)
       for (const warning of this.expected) warning.isLogged ||= text.includes(warning.text)
-      if (logLevel._tag === "Error" && !this.expectedError?.test(text)) {
+      if (logLevel === "Error" && !this.expectedError?.test(text)) {
         this.stage.violation("no defect", `${node}: ${text}`)
       }
     })

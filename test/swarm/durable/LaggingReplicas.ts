@@ -14,14 +14,14 @@ export class LaggingReplicas {
     this.primary = {
       ...memory,
       coordinate: (writes, claims) =>
-        Effect.tap(memory.coordinate(writes, claims), () => {
+        Effect.tap(memory.coordinate(writes, claims), () => Effect.sync(() => {
           if (writes.length + claims.length > 0) this.log.push((copy) => copy.coordinate(writes, claims))
-        }),
+        })),
       commit: (batches) =>
-        Effect.tap(memory.commit(batches), (verdicts) => {
+        Effect.tap(memory.commit(batches), (verdicts) => Effect.sync(() => {
           const written = batches.filter((batch, i) => verdicts[i] === "Committed" && hasWrites(batch))
           if (written.length > 0) this.log.push((copy) => copy.commit(written))
-        })
+        }))
     }
   }
 

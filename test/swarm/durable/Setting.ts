@@ -116,7 +116,8 @@ const drawOptions = (draws: Draws, tempo: number, abuse: Abuse | Incident | unde
     keyLifetime: small("short keys", 4 * tempo, 60 * tempo) ?? day,
     lostAfter: 4 * tempo,
     sessionLifetime: small("short sessions", tempo / 2, 4 * tempo) ?? 12 * tempo,
-    stepTimeout: small("step timeout", 3 * tempo, 12 * tempo),
+    // in a run of days, the default is shorter than the waits of well-behaved handlers
+    stepTimeout: small("step timeout", 3 * tempo, 12 * tempo) ?? (tempo >= minute ? 12 * tempo : undefined),
     warnAfter: small("early warnings", tempo, 3 * tempo),
     handoverTimeout: draws.size(1, 3 * tempo),
     sleepAfter: small("sleep", 1, 4 * tempo),

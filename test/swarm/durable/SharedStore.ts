@@ -89,11 +89,11 @@ export class SharedStore {
             let visible = replicas.position
             const answer = this.call(process, kind, () => {
               const before = replicas.position
-              return Effect.tap(request(), () => {
+              return Effect.tap(request(), () => Effect.sync(() => {
                 if (replicas.position > before) visible = replicas.position
-              })
+              }))
             })
-            return Effect.tap(answer, () => void replicas.at(process.name, visible))
+            return Effect.tap(answer, () => Effect.sync(() => replicas.at(process.name, visible)))
           })
         const scanOf = ({ scan }: Pick<ActorStoreService, "scan">): ActorStoreService["scan"] => (ranges) =>
           this.call(
@@ -115,7 +115,7 @@ export class SharedStore {
             if (expulsion?.isEarly === true) expulsion.run()
             if (decides) this.onDecision?.("sent")
             const answer = writing("commit", () =>
-              Effect.tap(memory.commit(batches), (verdicts) => {
+              Effect.tap(memory.commit(batches), (verdicts) => Effect.sync(() => {
                 if (verdicts.includes("Fenced")) this.stage.count("fenced commit")
                 for (const [i, { epoch, foreign, partition }] of batches.entries()) {
                   if (foreign === undefined) continue
@@ -124,15 +124,15 @@ export class SharedStore {
                 }
                 if (decides) this.onDecision?.("judged")
                 if (expulsion?.isEarly === false) expulsion.run()
-              }))
+              })))
             if (expulsion?.isEarly === false) {
               return Effect.andThen(answer, Effect.delay(broken, this.stage.setting.tempo))
             }
-            return Effect.tap(answer, (verdicts) => {
+            return Effect.tap(answer, (verdicts) => Effect.sync(() => {
               for (const [i, { partition }] of batches.entries()) {
                 if (verdicts[i] === "Full") this.overflows.push({ process, partition, at: now() })
               }
-            })
+            }))
           },
           get: (keys) => this.call(process, "read", () => readable.get(keys)),
           scan: scanOf(readable),

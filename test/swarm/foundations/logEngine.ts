@@ -3,7 +3,6 @@
  * real ones do besides: it refuses single operations, executes an append long after its client has given up or died,
  * replaces a snapshot while it is being read, and loses or repeats its notifications.
  */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
@@ -18,7 +17,6 @@ import {
   LogRefused,
   LogUnavailable
 } from "../../../src/services/consensus/SharedLogError.js"
-import * as OldStream from "../../old/Stream.js"
 import type { Run } from "../Workload.js"
 
 export const rareEvents = [
@@ -154,9 +152,9 @@ export class LogEngine {
     const append: Log["append"] = (entries) =>
       Effect.suspend(() => {
         if (!this.hasLateAppends || draws.chance(0.5)) {
-          return Effect.tap(log.append(entries), () => this.countCopies(node, name, entries))
+          return Effect.tap(log.append(entries), () => Effect.sync(() => this.countCopies(node, name, entries)))
         }
-        const late = Effect.tap(log.append(entries), () => count("log: an append arrives after its client gave up"))
+        const late = Effect.map(log.append(entries), () => count("log: an append arrives after its client gave up"))
         Queue.offerUnsafe(this.work, Effect.ignore(Effect.delay(late, draws.size(1, 8 * this.run.configuration.tempo))))
         return Effect.delay(new LogOutcomeUnknown({ engine, detail: "a proxy has closed the connection" }), 1)
       })
@@ -178,9 +176,12 @@ export class LogEngine {
         this.guard(node, "read", read(after, limit)).pipe(
           Effect.tapErrorTag("LogCompacted", () => Effect.sync(() => count("log: a reader needs compacted entries")))
         ),
-      news: OldStream.mapConcatChunk(
-        log.news,
-        (position) => this.losesNews ? Chunk.take(Chunk.make(position, 1), draws.between(0, 2)) : Chunk.of(position)
+      news: Stream.flattenIterable(
+        Stream.map(
+          Stream.chunks(log.news),
+          (positions) =>
+            positions.flatMap((position) => this.losesNews ? [position, 1].slice(0, draws.between(0, 2)) : [position])
+        )
       )
     }
   }
@@ -196,7 +197,7 @@ export class LogEngine {
           Effect.catchTag("LogUnavailable", () => log.campaign(candidate)),
           Effect.map(({ lost, term }) => ({
             term,
-            lost: Effect.tap(lost, () => this.run.count("log: a leadership is lost"))
+            lost: Effect.tap(lost, () => Effect.sync(() => this.run.count("log: a leadership is lost")))
           }))
         )
     }

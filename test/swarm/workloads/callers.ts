@@ -1,5 +1,6 @@
 /** The loop of the callers of a workload. */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import type { Draws } from "../Draws.js"
 import type { Run } from "../Workload.js"
 
@@ -18,12 +19,9 @@ export const callers = <R>(
       }
     }), { concurrency: "unbounded", discard: true })
 
-/**
- * Runs effects at the same time, at a node. `Effect.all` with `concurrency` never ends if it is interrupted before its
- * first fiber has run, which the random order of a simulation allows.
- */
+/** Runs effects at the same time. Each starts in a turn of its own, and a failure does not interrupt the earlier ones. */
 export const together = <E, R>(effects: ReadonlyArray<Effect.Effect<unknown, E, R>>): Effect.Effect<void, E, R> =>
   Effect.flatMap(
-    Effect.forEach(effects, Effect.forkChild),
-    (fibers) => Effect.forEach(fibers, (fiber) => Effect.flatten(fiber.await), { discard: true })
+    Effect.forEach(effects, (effect) => Effect.forkChild(effect)),
+    (fibers) => Effect.forEach(fibers, Fiber.join, { discard: true })
   )

@@ -1,12 +1,11 @@
 /** The machine of a user, with the slips of a user: commands that fail, and values that the caller changes. */
+import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { OutcomeUnknown, ReadLevel, Unavailable } from "../../../src/services/consensus/ReplicatedStateMachine.js"
 import { ApplyFailed, Consensus, ResultUnreadable } from "../../../src/services/consensus/ReplicatedStateMachine.js"
-import * as OldCause from "../../old/Cause.js"
 import { brief, Ledger, type Model, type Session, textOf } from "../judges/Ledger.js"
 import type { Run, Workload } from "../Workload.js"
 import * as Clients from "./clients.js"
@@ -114,9 +113,9 @@ class Client {
   private label(session: Session) {
     return Effect.tap(
       this.propose(session, { _tag: "Label", ...this.named(), label: `l${this.lastId}` }),
-      (obstacle) => {
+      (obstacle) => Effect.sync(() => {
         if (obstacle === undefined) this.run.count("command of a new Schema")
-      }
+      })
     )
   }
 
@@ -155,7 +154,7 @@ class Client {
       Effect.matchCauseEffect({
         onSuccess: () => Effect.sync(() => run.violation("failing commands", `one that fails by its ${by} succeeds`)),
         onFailure: (cause) => {
-          const defect = Option.getOrUndefined(OldCause.dieOption(cause))
+          const defect = cause.reasons.find(Cause.isDieReason)?.defect
           if (!(defect instanceof (call === undefined ? ApplyFailed : ResultUnreadable))) {
             return Effect.ignore(Effect.failCause(cause))
           }
@@ -220,7 +219,10 @@ class Client {
 
   /** The last command of a client may have filled the machine. */
   readonly touchOrDrain = Effect.suspend(() =>
-    Effect.tap(this.touch, (obstacle) => obstacle !== undefined && this.wasFull ? this.drain : Effect.void)
+    Effect.tap(
+      this.touch,
+      (obstacle) => obstacle !== undefined && this.wasFull ? Effect.asVoid(this.drain) : Effect.void
+    )
   )
 
   private readonly touch = Effect.suspend(() =>

@@ -114,7 +114,7 @@ const settle = (run: Run, at: At<KeyValue>, client: StoreClient, watchers: Reado
     // the last command of a client may have filled the store
     const touch = Effect.tap(
       client.touch,
-      (found) => found !== undefined && client.wasFull ? client.drain : Effect.void
+      (found) => found !== undefined && client.wasFull ? Effect.asVoid(client.drain) : Effect.void
     )
     yield* Clients.atEachMember(run, at, "the store is written", touch)
     for (const watcher of watchers) yield* run.eventually("watches are fresh", Effect.sync(() => watcher.lag()))

@@ -60,9 +60,12 @@ export class StoreClient {
       .pipe(
         Effect.catchTag("LeaseNotFound", ({ _tag }) => Effect.succeed(_tag))
       )
-    return Effect.tap(Clients.judged(this.run, this.ledger.call(command, session), proposal, expected), (outcome) => {
-      this.wasFull ||= "failure" in outcome && outcome.failure.reason === "Full"
-    })
+    return Effect.tap(
+      Clients.judged(this.run, this.ledger.call(command, session), proposal, expected),
+      (outcome) => Effect.sync(() => {
+        this.wasFull ||= "failure" in outcome && outcome.failure.reason === "Full"
+      })
+    )
   }
 
   private put(session: Session, key: string, value: string) {

@@ -5,9 +5,9 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import type { SqlError } from "effect/sql/SqlError"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import { sqlError } from "../../../../src/postgres/client.js"
-import type * as OldSqlError from "../../../old/sql/SqlError.js"
 import type { Stage } from "../Setting.js"
 
 const fates = ["is lost", "loses its answer", "takes effect late"] as const
@@ -34,15 +34,14 @@ export class Connections {
   send<A>(
     process: Process,
     what: string,
-    run: () => Exit.Exit<A, OldSqlError.SqlError>,
+    run: () => Exit.Exit<A, SqlError>,
     onLoss?: () => void
-  ): Effect.Effect<A, OldSqlError.SqlError> {
+  ): Effect.Effect<A, SqlError> {
     const { after, count, draws, isHealed, setting: { tempo } } = this.stage
-    return Effect.callback<A, OldSqlError.SqlError>((resume) => {
+    return Effect.callback<A, SqlError>((resume) => {
       const { restores } = this
       const execute = () => restores === this.restores ? run() : lost
-      const reply = (exit: Exit.Exit<A, OldSqlError.SqlError>) =>
-        after(this.delay(), () => process.enter(() => resume(exit)))
+      const reply = (exit: Exit.Exit<A, SqlError>) => after(this.delay(), () => process.enter(() => resume(exit)))
       const arrive = (): void => {
         if (isHealed() || !draws.chance(this.loss)) return reply(execute())
         const fate = draws.pick(fates)

@@ -1,12 +1,12 @@
 /** The inbox's table of messages in memory. A row gets its `seq` when it is inserted, and becomes visible with its commit. */
 import * as Effect from "effect/Effect"
+import type { SqlError } from "effect/sql/SqlError"
 import { createHash } from "node:crypto"
 import { actorOf, afterPrefix, groupOf } from "../../../../src/durable/inbox/internal/body.js"
 import type { Portion, Range, Search, Table, Taken } from "../../../../src/durable/inbox/internal/Table.js"
-import type * as OldSqlError from "../../../old/sql/SqlError.js"
 
 /** Runs a function as one statement at the database. It decides about delays and failures. */
-export type Statement = <A>(run: () => A) => Effect.Effect<A, OldSqlError.SqlError>
+export type Statement = <A>(run: () => A) => Effect.Effect<A, SqlError>
 
 export interface Transaction {
   readonly isCommitted: boolean

@@ -8,11 +8,11 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import type { SqlError } from "effect/sql/SqlError"
 import { PoolShare } from "../../../../src/durable/inbox/internal/PoolShare.js"
 import type { ReceiptTable, Verdict } from "../../../../src/durable/inbox/internal/ReceiptTable.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import { sqlError } from "../../../../src/postgres/client.js"
-import type * as OldSqlError from "../../../old/sql/SqlError.js"
 import type { Stage } from "../Setting.js"
 import { type Connections, eventsOf, lost } from "./Connections.js"
 
@@ -93,7 +93,7 @@ export class Receipts {
   }
 
   /** Inserts a row into the application's table. */
-  change(process: Process, id: string): Effect.Effect<void, OldSqlError.SqlError> {
+  change(process: Process, id: string): Effect.Effect<void, SqlError> {
     const { allows, count, draws, isHealed } = this.stage
     const insert = this.statement(process, ({ changes }) => {
       if (!isHealed() && allows("conflicts") && draws.chance(0.1)) return false
@@ -159,7 +159,7 @@ export class Receipts {
   private transact<A, E, R>(
     process: Process,
     body: Effect.Effect<A, E, R>
-  ): Effect.Effect<A, E | OldSqlError.SqlError, R> {
+  ): Effect.Effect<A, E | SqlError, R> {
     return Effect.uninterruptibleMask((restore) =>
       Effect.gen({ self: this }, function*() {
         const open = new Transaction()
@@ -175,7 +175,7 @@ export class Receipts {
   }
 
   /** Outside of a transaction, a statement commits at once. */
-  private statement<A>(process: Process, run: (open: Transaction) => A): Effect.Effect<A, OldSqlError.SqlError> {
+  private statement<A>(process: Process, run: (open: Transaction) => A): Effect.Effect<A, SqlError> {
     return Effect.flatMap(current, (open) => {
       if (open !== undefined) return this.send(process, open, "a statement", () => run(open))
       const own = new Transaction()
@@ -192,7 +192,7 @@ export class Receipts {
     open: Transaction,
     what: string,
     run: () => A
-  ): Effect.Effect<A, OldSqlError.SqlError> {
+  ): Effect.Effect<A, SqlError> {
     const { draws, now, setting: { tempo } } = this.stage
     const execute = () => {
       if (now() >= open.endsAt) return lost

@@ -228,8 +228,8 @@ class Trial implements Load {
     const message = new Bank.Book({ entry: "payment", at: 0 })
     const ask = Effect.flatMap(DurableActor.ref(Bank.Ledger, id), DurableActor.ask(message, { key: id }))
     const repeat = Effect.map(this.insist(Effect.result(ask)), (answer) => {
-      if (answer._tag === "Right" && answer.right !== 0) this.stage.violation("a key has one answer", id)
-      if (answer._tag === "Left" && String(answer.left).includes("taken effect")) {
+      if (answer._tag === "Success" && answer.success !== 0) this.stage.violation("a key has one answer", id)
+      if (answer._tag === "Failure" && String(answer.failure).includes("taken effect")) {
         this.count("a key is repeated after its answer has expired")
       }
     })

@@ -33,7 +33,9 @@ const schemaOf = (field: Field) => {
     ? Schema.optional(schema)
     : schema.pipe(
       Schema.withDecodingDefaultType(Effect.sync(() => usualOf(field))),
-      Schema.withConstructorDefault(Effect.sync(() => usualOf(field)))
+      // its type does not say that it has no such default yet
+      (decoding) =>
+        Schema.withConstructorDefault(Effect.sync(() => usualOf(field)))(decoding as unknown as Schema.Unknown)
     )
 }
 

@@ -17,7 +17,6 @@ import { importInto } from "../../../../src/durable/actors/internal/stores/archi
 import { replicasOf } from "../../../../src/durable/actors/internal/stores/replicas.js"
 import * as Nodes from "../../../../src/lab/testing/Nodes.js"
 import { NodeHalted } from "../../../../src/node/NodeError.js"
-import * as OldLogger from "../../../old/Logger.js"
 import type { Observations } from "../../Observations.js"
 import { download } from "../Backup.js"
 
@@ -141,6 +140,6 @@ export class Bank {
 
 const loggerOf = ({ tell }: Observations, node: string) =>
   Logger.layer(
-    [OldLogger.make(({ logLevel, message }) => tell(`${node} logs ${logLevel.label}: ${String(message)}`))],
+    [Logger.make(({ logLevel, message }) => tell(`${node} logs ${logLevel}: ${String(message)}`))],
     { mergeWithExisting: true }
   )

@@ -9,7 +9,6 @@ import type { Behavior } from "../../../../src/durable/actors/internal/types.js"
 import { relayOn } from "../../../../src/durable/inbox/internal/behavior.js"
 import type { Table } from "../../../../src/durable/inbox/internal/Table.js"
 import * as Task from "../../../../src/durable/tasks/Task.js"
-import * as OldSchedule from "../../../old/Schedule.js"
 import type { Stage } from "../Setting.js"
 
 export type Kind = Task.Task<{ readonly id: number }>
@@ -41,7 +40,7 @@ export const applicationOf = ({ draws, setting: { options, tempo } }: Stage) => 
     retention: draws.pick([0, 8 * tempo])
   })
   const retry = Schedule.max([Schedule.spaced(draws.size(tempo / 10, 4 * tempo)), Schedule.recurs(maxAttempts - 1)])
-  const reading = OldSchedule.whileInput(retry, (error: unknown) => (error as Partial<Failure>).status !== 410)
+  const reading = Schedule.while(retry, ({ input }) => (input as Partial<Failure>).status !== 410)
   const retried: Kind = Task.make(names.retried, { ...shared(), retry: reading })
   const once: Kind = Task.make(names.once, { ...shared(), atMostOnce: true })
   const expression = `*/${draws.pick([2, 5])} * * * * *`

@@ -359,9 +359,9 @@ class Trial implements Load {
 
   private readonly letters = Effect.tap(
     Effect.map(deadLetters, (all) => all.filter((one) => !isOfRow(one))),
-    (letters) => {
+    (letters) => Effect.sync(() => {
       for (const letter of letters) this.history.additions[idIn(letter)]!.task.wasDead = true
-    }
+    })
   )
 
   private retry(letter: Pick<DurableActors.DeadLetter, "json" | "key">) {
@@ -419,7 +419,7 @@ class Trial implements Load {
     const hurry = askShard(definition, shard, new definition.messages.Hurry({ id: row }))
     return cluster.at(
       caller,
-      Effect.ignore(Effect.tap(hurry, (isDone) => isDone && count("tasks: a shard is hurried")))
+      Effect.ignore(Effect.map(hurry, (isDone) => isDone && count("tasks: a shard is hurried")))
     )
   }
 

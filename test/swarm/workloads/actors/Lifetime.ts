@@ -9,6 +9,7 @@
  * - A mailbox is full only of messages that somebody still wants. Each ask ends with its actor.
  */
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Actor from "../../../../src/actor/Actor.js"
 import * as ActorRef from "../../../../src/actor/ActorRef.js"
@@ -16,7 +17,6 @@ import * as ActorSystem from "../../../../src/actor/ActorSystem.js"
 import * as Mailbox from "../../../../src/actor/Mailbox.js"
 import type { Self } from "../../../../src/actor/Self.js"
 import * as Supervision from "../../../../src/actor/Supervision.js"
-import * as OldSchedule from "../../../old/Schedule.js"
 import type { Draws } from "../../Draws.js"
 import { injected } from "../../Watchdog.js"
 import type { Run } from "../../Workload.js"
@@ -76,10 +76,8 @@ export class Lifetime {
         decide: () => (this.mayCrash(0.03), draws.pick(directives)),
         intensity,
         period,
-        backoff: OldSchedule.fromDelays(
-          draws.size(2, 50),
-          ...Array.from({ length: delays - 1 }, () => draws.size(2, 50))
-        )
+        backoff: Array.from({ length: delays }, () => Schedule.duration(draws.size(2, 50)))
+          .reduce((all, next) => Schedule.concat(all, next))
       })
     })
     const use = (ref: ActorRef.ActorRef<Task>) => {

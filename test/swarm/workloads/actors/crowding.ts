@@ -6,6 +6,7 @@
  * - A closing system handles all messages if it has the time. Otherwise one warning counts the rest.
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as Actor from "../../../../src/actor/Actor.js"
@@ -83,7 +84,7 @@ export const tellItself = (run: Run, draws: Draws): Effect.Effect<void> =>
     for (const sender of [1, 2]) {
       const load = notes(sender, draws.between(1, 8))
       yield* Effect.forkChild(
-        Effect.flatMap(Effect.flatten(spawn.await), (ref) => Effect.forEach(load, (note) => ActorRef.tell(ref, note)))
+        Effect.flatMap(Fiber.join(spawn), (ref) => Effect.forEach(load, (note) => ActorRef.tell(ref, note)))
       )
     }
     yield* untilDone(run, "no actor waits for its own mailbox", work)

@@ -6,6 +6,7 @@
  * backup succeeds while all nodes write without a pause. A stale backup has all that its node has read.
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import * as ClusterNode from "../../../../src/cluster/ClusterNode.js"
@@ -112,7 +113,7 @@ class Story {
       const writers = yield* Effect.forEach(isStale ? [] : [load, load], (one) => Effect.forkChild(one))
       yield* fleet.require(at, "a backup succeeds after the faults", () => this.backUp(isStale), node)
       isLoaded = false
-      yield* Effect.forEach(writers, (writer) => Effect.flatten(writer.await))
+      yield* Effect.forEach(writers, Fiber.join)
       for (const backup of [...chosen, ...this.backups.slice(-1)]) yield* Effect.scoped(this.restore(backup))
     })
   }

@@ -10,7 +10,6 @@ import * as Schema from "effect/Schema"
 import { PersistentMap } from "../../../../src/core/PersistentMap.js"
 import * as Codec from "../../../../src/network/Codec.js"
 import { machine } from "../../../../src/services/consensus/ReplicatedStateMachine.js"
-import * as OldSchema from "../../../old/Schema.js"
 import type { At, Run, Workload } from "../../Workload.js"
 import { callers } from "../callers.js"
 import { Fleet } from "./Fleet.js"
@@ -29,15 +28,15 @@ interface Table<S> {
 const table = <S>(codec: Codec.Codec<S>, from: Table<S>["from"], entries: Table<S>["entries"]) =>
   ({ codec, from, entries }) as Table<unknown> // its functions get only its own states
 
-const [keyed, Entry] = [{ key: Schema.String, value: Row }, Schema.Tuple([Schema.String, Row])]
+const Entry = Schema.Tuple([Schema.String, Row])
 
 /** Each kind of collection is digested in its own way. */
 const tables = {
   "array": () => table(Codec.fromSchema(Schema.NullOr(Schema.Array(Entry))), (all) => all, (all) => all ?? []),
-  "record": () => table(Codec.fromSchema(OldSchema.Record(keyed)), Object.fromEntries, Object.entries),
-  "map": () => table(Codec.fromSchema(OldSchema.ReadonlyMapFromSelf(keyed)), (all) => new Map(all), (map) => map),
-  "set": () => table(Codec.fromSchema(OldSchema.ReadonlySetFromSelf(Entry)), (all) => new Set(all), (set) => set),
-  "hash map": () => table(Codec.fromSchema(OldSchema.HashMap(keyed)), HashMap.fromIterable, (map) => map),
+  "record": () => table(Codec.fromSchema(Schema.Record(Schema.String, Row)), Object.fromEntries, Object.entries),
+  "map": () => table(Codec.fromSchema(Schema.ReadonlyMap(Schema.String, Row)), (all) => new Map(all), (map) => map),
+  "set": () => table(Codec.fromSchema(Schema.ReadonlySet(Entry)), (all) => new Set(all), (set) => set),
+  "hash map": () => table(Codec.fromSchema(Schema.HashMap(Schema.String, Row)), HashMap.fromIterable, (map) => map),
   "persistent map": () =>
     table(Codec.persistentMap(Codec.fromSchema(Row)), (all) => PersistentMap.from(all), (map) => map),
   "struct": () =>

@@ -5,6 +5,7 @@
  * the same token. Each program ends, so each deadlock is found. Afterwards its locks are free.
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as Raft from "../../../../src/services/consensus/Raft.js"
@@ -106,7 +107,7 @@ class Program {
     this.run.count(outlives)
     return Effect.flatMap(
       Effect.forkScoped(inner(way)),
-      (fiber) => (this.stragglers.push(Effect.flatten(fiber.await)), this.lock(path, around, 0))
+      (fiber) => (this.stragglers.push(Fiber.join(fiber)), this.lock(path, around, 0))
     )
   }
 }

@@ -19,7 +19,7 @@ const events: Readonly<Record<string, string>> = {
   LockTimeout: "http: a claim times out",
   Unavailable: "http: no member takes a claim",
   OutcomeUnknown: "http: no member takes a claim",
-  TimeoutException: "http: a claimant is interrupted"
+  TimeoutError: "http: a claimant is interrupted"
 }
 
 export const rareEvents = [...new Set(Object.values(events))]
@@ -71,7 +71,7 @@ export class Claims {
       ({ _tag, message }) =>
         Effect.sync(() => {
           const event = events[_tag]
-          const isPatient = name === election && options.timeout === undefined && _tag !== "TimeoutException"
+          const isPatient = name === election && options.timeout === undefined && _tag !== "TimeoutError"
           if (event === undefined) run.violation("a valid request is accepted", `${_tag}: ${message}`)
           else if (isPatient) run.violation("a candidate without a timeout waits", `${_tag}: ${message}`)
           else run.count(event)

@@ -166,7 +166,7 @@ export class Keys {
       run.used("backups")
       const [head, lines] = [readHead(first), rest.map(readLine)]
       const entries = lines.flatMap((line) => line?._tag === "Entry" ? [line.entry] : [])
-      if (head._tag === "Left" || head.success.keys !== entries.length || lines.at(-1)?._tag !== "End") {
+      if (head._tag === "Failure" || head.success.keys !== entries.length || lines.at(-1)?._tag !== "End") {
         return run.violation("a backup is whole", `${first} has ${entries.length} keys, and ends with ${rest.at(-1)}`)
       }
       const content = new Map(entries.flatMap(({ key, value }) => key.startsWith(prefix) ? [[key, value]] : []))

@@ -111,7 +111,7 @@ export class Neighbours {
         Effect.all([
           claim,
           this.send(Request.post(`${url}/${lease}/keepalive`)),
-          this.send(Request.del(`${url}/${lease}`))
+          this.send(Request.delete(`${url}/${lease}`))
         ]),
         ...others === undefined ? [] : [
           never("a token has used a foreign lease", succeeds(others.writer.putBytes(name, { bytes, lease }))),
@@ -129,7 +129,7 @@ export class Neighbours {
     const body = Effect.gen({ self: this }, function*() {
       const { holder } = yield* locks.look(name)
       const { released } = yield* this.send(
-        Request.del(`${origin}/elections/${encodeURIComponent(name)}/${holder?.lease}`)
+        Request.delete(`${origin}/elections/${encodeURIComponent(name)}/${holder?.lease}`)
       )
       if (released !== true) return
       this.run.count(events.ended)

@@ -15,7 +15,6 @@ import * as Scope from "effect/Scope"
 import { Tokens } from "../../../../src/cluster/http/tokens.js"
 import * as NodeId from "../../../../src/core/NodeId.js"
 import { Network } from "../../../../src/network/Network.js"
-import * as OldHttpClient from "../../../../src/old/platform/HttpClient.js"
 import type { DataFolder } from "../../../../src/server/dataFolder.js"
 import * as Server from "../../../../src/server/http/server.js"
 import * as Member from "../../../../src/server/member.js"
@@ -149,9 +148,9 @@ class Site implements Way {
     const agent = this.wires.agent(draws.chance(0.8))
     yield* Effect.addFinalizer(() => Effect.sync(() => agent.destroy()))
     const layer = Layer.provide(FetchHttpClient.layer, Layer.succeed(FetchHttpClient.Fetch, fetchOver(agent, tell)))
-    return OldHttpClient.withTracerDisabledWhen(
+    return HttpClient.transformResponse(
       Context.get(yield* Layer.build(layer), HttpClient.HttpClient),
-      () => true
+      Effect.provideService(HttpClient.TracerDisabledWhen, () => true)
     )
   })
 

@@ -28,8 +28,7 @@ const events = {
   LockTimeout: "lock: a request times out",
   LockDeadlock: "lock: a deadlock is refused",
   LockUnavailable: "lock: no majority answers",
-  TimeoutException: "lock: a caller is interrupted",
-  TimeoutError: "lock: a caller is interrupted" // its name in Effect 4
+  TimeoutError: "lock: a caller is interrupted"
 }
 
 export const locks: Workload = {
@@ -85,7 +84,7 @@ class Attempt implements Record<typeof forms[number], () => Outcome> {
     private readonly run: Run,
     private readonly holds: Holds,
     private readonly service: DistributedLockService,
-    private readonly ledger: Ledger["Type"],
+    private readonly ledger: Ledger["Service"],
     private readonly draws: Draws,
     private readonly node: string
   ) {

@@ -1,10 +1,10 @@
 /** Collections. The model is one plain map of all rows, which each read sorts and filters by the rules of the manual. */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as DurableActor from "../../../../../src/durable/actors/DurableActor.js"
 import { untyped } from "../../../../../src/network/codec/tree/Schemas.js"
-import * as OldSchema from "../../../../old/Schema.js"
 import { together } from "../../../workloads/callers.js"
 import type { Feature, Part, Run } from "../Feature.js"
 import { slowCommitMillis } from "../Lags.js"
@@ -180,7 +180,7 @@ export class Collections implements Part {
           const reader = yield* Effect.forkChild(get.perform(context))
           yield* Effect.sleep(1)
           set.perform(context)
-          yield* reader.await
+          yield* Fiber.await(reader)
           return yield* get.perform(context)
         }),
       expect: (step, seen) => set.expect!(step, seen) ?? get.expect!(step, seen)
@@ -293,7 +293,7 @@ export const collectionsOf = ({ extra = "extra", number }: Edition, fields = {})
   return {
     numbers: mapOf(Schema.Number),
     words: mapOf(Schema.String),
-    pairs: mapOf(Schema.Tuple([Schema.String, OldSchema.DateFromSelf]))
+    pairs: mapOf(Schema.Tuple([Schema.String, Schema.Date]))
   }
 }
 

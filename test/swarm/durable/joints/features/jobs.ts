@@ -1,10 +1,10 @@
 /** Jobs, with their names, cancellation, retries and limits. The model lists the jobs that each actor has started. */
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Actor from "../../../../../src/actor/Actor.js"
 import type { JobContext } from "../../../../../src/durable/actors/DurableActor.js"
 import type { Process } from "../../../../../src/lab/testing/internal/Process.js"
-import * as OldSchedule from "../../../../old/Schedule.js"
 import type { Finding } from "../../Finding.js"
 import type { Disturbance } from "../Disturbance.js"
 import type { Feature, Part, Run } from "../Feature.js"
@@ -332,7 +332,7 @@ export const jobs: Feature = {
       GuardedWork: {
         concurrency: 1,
         timeout: guardedTimeoutMillis,
-        retry: OldSchedule.fromDelays(100, 400),
+        retry: Schedule.concat(Schedule.duration(100), Schedule.duration(400)),
         onGiveUp: (job, error) => messageOf((job as GuardedWork).plan, (job as GuardedWork).cause, error)
       }
     }

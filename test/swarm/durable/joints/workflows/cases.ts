@@ -135,7 +135,6 @@ const poison: Kind = {
   law: "an item that keeps failing fails its execution",
   lifetimes: "long",
   play: (self) => {
-    // only Effect 4 has `retryDelay`
     const options = {
       name: "DurableQueue/Poison",
       maxAttempts: 2,
