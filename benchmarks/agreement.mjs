@@ -11,7 +11,7 @@ import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
 import { Actor, ActorNode, DurableActor } from "synod/durable"
 import { Benchmark } from "synod/lab"
-import { freePorts } from "../scripts/effect4/verify/processes.mjs"
+import { freePorts } from "../scripts/support/processes.mjs"
 
 const inFlight = 16
 const warmUpMillis = 1_000

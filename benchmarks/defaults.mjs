@@ -9,7 +9,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { freePorts } from "../scripts/effect4/verify/processes.mjs"
+import { freePorts } from "../scripts/support/processes.mjs"
 
 const rounds = 9
 const roundMillis = 700

@@ -8,7 +8,7 @@ const ground = ["core"]
 const judged = [...ground, "lab/consistency"]
 const modelled = [...judged, "protocols", "lab/model"]
 const searched = [...modelled, "lab/simulation", "lab/checker"]
-const grounded = [...ground, "edition"]
+const grounded = [...ground, "fibers", "time"]
 const shell = [...grounded, "postgres", "protocols", "network", "actor", "storage"]
 const driven = [...shell, "node", "services/internal"]
 const replicated = [...driven, "services/consensus"]
@@ -23,7 +23,8 @@ const tested = ["lab/testing", "lab/benchmark", "lab/workloads"]
 /** The rooms in the order of docs/internals/architecture.md. */
 const rooms = {
   core: [],
-  edition: [],
+  fibers: ground,
+  time: [...ground, "fibers"],
   postgres: grounded,
   protocols: ground,
   network: [...grounded, "postgres"],
@@ -62,7 +63,7 @@ for (const [room, allowed] of Object.entries(rooms)) {
 
 /** Parts of a room that must stay light, such as those that browsers load, and all that they may import from src. */
 const lightParts = {
-  "actor/declare": ["edition"],
+  "actor/declare": ["fibers", "time", "network/codec/tree"],
   "network/codec": grounded,
   "cluster/contract": grounded,
   "cluster/inspector": [...grounded, "cluster/contract"],
@@ -267,7 +268,7 @@ const fiberInternals = [
 
 /** The files that may use fiber internals: two of the actors, one of the client, the runtime of `lab/testing`, and its reports. */
 const fiberOwners =
-  "^src/(edition/|actor/internal/(fiber|actorFiber)\\.ts|server/client/internal/callers\\.ts|lab/testing/internal/|lab/story/values\\.ts)"
+  "^src/(fibers/|time/|actor/internal/(fiber|actorFiber)\\.ts|server/client/internal/callers\\.ts|lab/testing/internal/|lab/story/values\\.ts)"
 
 /** `it.check` runs a check of actors, which builds on the rest of `lab/testing`. */
 const vitest = "^src/lab/testing/Vitest\\.ts$"
@@ -412,7 +413,7 @@ module.exports = {
       comment: "The client of a gateway runs in browsers, so it must not import the server or the runtime.",
       severity: "error",
       from: { path: gatewayClient },
-      to: { pathNot: [gatewayClient, "^src/(core|actor/declare|edition)/", "/(effect|@effect/platform)/"] }
+      to: { pathNot: [gatewayClient, "^src/(core|actor/declare|fibers|time|network/codec/tree)/", "/effect/"] }
     },
     {
       name: "gateway-hooks",
@@ -473,8 +474,7 @@ module.exports = {
     }
   ],
   options: {
-    // only the edition for Effect 4 can resolve the imports of these files
-    exclude: { path: "\\.e4\\.ts$" },
+    exclude: { path: "^src/old/" },
     doNotFollow: { path: "node_modules" },
     tsPreCompilationDeps: true,
     combinedDependencies: false,

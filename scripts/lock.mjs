@@ -1,5 +1,5 @@
-// Checks that the lock files install on every machine.
-// usage: node scripts/lock.mjs [FILE...]
+// Checks that the lock file installs on every machine.
+// usage: node scripts/lock.mjs
 import { readFileSync } from "node:fs"
 import process from "node:process"
 
@@ -29,10 +29,7 @@ const problems = ({ packages }) =>
     .../^https?:/.test(entry.resolved ?? "") ? [`${path} names a host. Remove its field "resolved".`] : []
   ])
 
-const files = process.argv.length > 2 ? process.argv.slice(2) : ["package-lock.json", "effect4/package-lock.json"]
-const found = files.flatMap((file) =>
-  problems(JSON.parse(readFileSync(file, "utf8"))).map((problem) => `${file}: ${problem}`)
-)
+const found = problems(JSON.parse(readFileSync("package-lock.json", "utf8")))
 for (const problem of found) console.error(problem)
-console.log(`${files.length} lock files, ${found.length} problems`)
+console.log(`package-lock.json: ${found.length} problems`)
 process.exitCode = found.length > 0 ? 1 : 0

@@ -1,5 +1,4 @@
-// Packs the code of the pages and the examples of a release, as they are written for Effect 4.
-// The pages and examples that need Effect 3 are left out.
+// Packs the code of the pages and the examples of a release.
 // usage: node scripts/release-manual.mjs COMMIT    the pages and examples of this checkout must be those of COMMIT
 // It writes test/released/COMMIT/manual.json.br. Then name that commit in scripts/released/manual.mjs.
 import { spawnSync } from "node:child_process"
@@ -8,7 +7,7 @@ import { join } from "node:path"
 import process from "node:process"
 import { root } from "./package/manifest.mjs"
 import { pack } from "./released/fixtures.mjs"
-import { examplesOf, manualFor, pagesOf } from "./samples.mjs"
+import { examplesOf, pagesOf } from "./samples.mjs"
 
 const commit = process.argv[2]
 const isUnchanged = () =>
@@ -22,9 +21,8 @@ if (!/^[0-9a-f]{7,40}$/.test(commit ?? "") || !isUnchanged()) {
 const withoutProse = (page) =>
   page.replaceAll(/(^```(?:ts|diff|console|mermaid|sql)\n[^]*?^```)|.+/gm, (_, block = "") => block)
 
-const manual = manualFor(4)
-const read = (file) => readFileSync(join(manual.folder, file), "utf8")
+const read = (file) => readFileSync(join(root, file), "utf8")
 const files = {}
-for (const page of pagesOf(manual)) files[page] = withoutProse(read(page))
-for (const example of examplesOf(manual)) files[example] = read(example)
+for (const page of pagesOf(root)) files[page] = withoutProse(read(page))
+for (const example of examplesOf(root)) files[example] = read(example)
 pack(commit, "manual.json.br", JSON.stringify(files))

@@ -4,15 +4,14 @@
 // It writes formats.json.br and nodes.mjs.br to test/released/COMMIT. Delete nodes.mjs.br of the release before.
 import { buildSync } from "esbuild"
 import { spawnSync } from "node:child_process"
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { linked } from "./effect4/verify/applications.mjs"
-import { node } from "./effect4/verify/processes.mjs"
 import { root } from "./package/manifest.mjs"
 import { fixtures, pack } from "./released/fixtures.mjs"
 import { bundle } from "./released/openData.mjs"
+import { linked, temporaryFolder } from "./support/applications.mjs"
+import { node } from "./support/processes.mjs"
 
 const commit = process.argv[2]
 const isUnchanged = () =>
@@ -22,9 +21,7 @@ if (!/^[0-9a-f]{7,40}$/.test(commit ?? "") || !isUnchanged()) {
   process.exit(2)
 }
 
-const temporary = mkdtempSync(join(tmpdir(), "synod-nodes-"))
-process.on("exit", () => rmSync(temporary, { recursive: true, force: true }))
-const application = linked(join(temporary, "application"))
+const application = linked(temporaryFolder("nodes"))
 
 const zeros = Buffer.alloc(4_096)
 

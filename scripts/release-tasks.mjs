@@ -1,17 +1,17 @@
-// Writes test/released/b86f029/tasks.json.br: the store of a host of 0.9.0 that was killed while tasks were in each state.
-// The store of 0.8.0 also has a full shard: 520 tasks with serial keys, which have failed once or wait for room.
-// usage: node scripts/release-tasks.mjs FOLDER    a checkout of the commit b86f029 in which tests have run
-import { createRequire } from "node:module"
-import { join, resolve } from "node:path"
+// Writes test/released/COMMIT/tasks.json.br: the store of a host that was killed while tasks were in each state.
+// usage: node scripts/release-tasks.mjs COMMIT    this checkout must be that of COMMIT, and tests must have run in it
+import * as effect from "effect"
 import process from "node:process"
-import { pathToFileURL } from "node:url"
 import { hooks } from "../test/released/frozenTasks.mjs"
 import { pack } from "./released/fixtures.mjs"
 
-const folder = resolve(process.argv[2])
-const load = (name) => import(pathToFileURL(join(folder, "build", "src", `${name}.js`)).href)
-const effectFolder = join(createRequire(join(folder, "package.json")).resolve("effect/package.json"), "..")
-const effect = await import(pathToFileURL(join(effectFolder, "dist", "esm", "index.js")).href)
+const commit = process.argv[2]
+if (!/^[0-9a-f]{7,40}$/.test(commit ?? "")) {
+  console.error("usage: node scripts/release-tasks.mjs COMMIT")
+  process.exit(2)
+}
+
+const load = (name) => import(`../build/src/${name}.js`)
 const synod = await load("index")
 const Deterministic = await load("lab/testing/Deterministic")
 const Nodes = await load("lab/testing/Nodes")
@@ -83,4 +83,4 @@ const freeze = Effect.gen(function*() {
 })
 
 const { exit } = await Effect.runPromise(Deterministic.run(Effect.scoped(freeze), { seed: 1, maxTurns: 50_000_000 }))
-pack("b86f029", "tasks.json.br", JSON.stringify(await Effect.runPromise(exit)))
+pack(commit, "tasks.json.br", JSON.stringify(await Effect.runPromise(exit)))

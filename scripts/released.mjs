@@ -1,27 +1,19 @@
-// Checks that the package for Effect 3 is compatible with the releases in test/released: all data open without loss, each
-// tape replays, and the code of the released manual compiles and runs. scripts/effect4/verify.mjs checks the other edition.
+// Checks that the package is compatible with the releases in test/released: all data open without loss, each tape
+// replays, and the code of the released manual compiles and runs.
 // usage: node scripts/released.mjs [data] [tapes] [types] [programs]
 //        node scripts/released.mjs --except PART...
 import { deepStrictEqual, ok } from "node:assert"
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
+import { cpSync, readdirSync, readFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import process from "node:process"
-import { distOf, linked } from "./effect4/verify/applications.mjs"
-import { runParts } from "./effect4/verify/parts.mjs"
-import { start, stopAll } from "./effect4/verify/processes.mjs"
 import { fixtures } from "./released/fixtures.mjs"
 import { compileManual, runManual } from "./released/manual.mjs"
 import { openData } from "./released/openData.mjs"
+import { distOf, linked, temporaryFolder } from "./support/applications.mjs"
+import { runParts } from "./support/parts.mjs"
+import { start } from "./support/processes.mjs"
 
-const temporary = mkdtempSync(join(tmpdir(), "synod-released-"))
-process.on("exit", () => {
-  stopAll()
-  rmSync(temporary, { recursive: true, force: true, maxRetries: 3 })
-})
-for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130))
-
-const application = linked(join(temporary, "application"))
+const application = linked(join(temporaryFolder("released"), "application"))
 
 const data = () =>
   openData(application, ["schemas", "machines", "cluster", "bridge", "actors", "nodes", "services", "server"])
@@ -44,11 +36,11 @@ const tapes = async () => {
   return `${recorded.length} tapes`
 }
 
-const types = () => compileManual(application, 3, ["plain"])
+const types = () => compileManual(application, ["plain"])
 
 const programs = async () => {
-  await compileManual(application, 3, ["strictest"])
-  return runManual(application, 3)
+  await compileManual(application, ["strictest"])
+  return runManual(application)
 }
 
 const parts = { data, tapes, types, programs }

@@ -1,33 +1,25 @@
 // Finds the samples of code in pages and in docstrings, and writes them as the files of a project.
 // A sample has a `name` that tells where it stands, and its `code`.
-// A manual is the `folder` that has README.md, docs and examples, and the `version` of Effect for which they are written.
+// A manual is a folder that has README.md, docs and examples: this checkout, or the unpacked manual of a release.
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { docstringExample, needsEffect3, pagesOnEffect3, translated, withoutMargin } from "./package/effect3.mjs"
 import { root } from "./package/manifest.mjs"
 
-/** Returns the manual for a version of Effect. `top` is this checkout, or a folder with the same layout. */
-export const manualFor = (version, top = root) => ({ version, folder: version === 3 ? join(top, translated) : top })
-
-const filesOf = (manual, folder) =>
-  readdirSync(join(manual.folder, folder), { withFileTypes: true })
+/** Returns the paths of the files in a folder of `top` and below, without installed packages. */
+export const filesOf = (top, folder) =>
+  readdirSync(join(top, folder), { withFileTypes: true })
     .filter(({ name }) => name !== "node_modules")
-    .flatMap((entry) => entry.isDirectory() ? filesOf(manual, `${folder}/${entry.name}`) : [`${folder}/${entry.name}`])
+    .flatMap((entry) => entry.isDirectory() ? filesOf(top, `${folder}/${entry.name}`) : [`${folder}/${entry.name}`])
 
-/** Returns the pages whose code is valid in the edition of a manual. */
-export const pagesOf = (manual) => {
-  const pages = ["README.md", ...filesOf(manual, "docs").filter((file) => file.endsWith(".md"))]
-  return manual.version === 3 ? pages : pages.filter((page) => !pagesOnEffect3.includes(page))
-}
+export const pagesOf = (manual) => ["README.md", ...filesOf(manual, "docs").filter((file) => file.endsWith(".md"))]
 
 /** These files need a package that only their project installs. test/examples/agent checks their types there. */
 const needProvider = ["examples/agent/provider.ts", "examples/agent/server.ts"]
 
-/** Returns the TypeScript files of the examples that are valid in the edition of a manual. */
+/** Returns the TypeScript files of the examples. */
 export const examplesOf = (manual) =>
   filesOf(manual, "examples")
     .filter((file) => file.endsWith(".ts") && !needProvider.includes(file))
-    .filter((file) => manual.version === 3 || !needsEffect3(readFileSync(join(manual.folder, file), "utf8")))
 
 const nameOf = (file, text, at) => `${file.replaceAll(/[^a-zA-Z0-9]/g, "_")}_${text.slice(0, at).split("\n").length}`
 
@@ -63,10 +55,13 @@ export const samplesOf = (folder, pages) =>
   pages.flatMap((page) => blocksOf(folder, page))
     .filter(({ file, kind }) => isSource(kind) && !file?.startsWith("examples/"))
 
+/** A block of code in a docstring. Its groups are the margin of its lines, and these lines. */
+const docstringExample = /^( *\*) ```ts\n(.*?)^\1 ```/gms
+
 export const docstringSamples = (file, text) =>
   Array.from(
     text.matchAll(docstringExample),
-    ({ 2: lines, index }) => ({ name: nameOf(file, text, index), code: withoutMargin(lines) })
+    ({ 2: lines, index }) => ({ name: nameOf(file, text, index), code: lines.replaceAll(/^ *\* ?/gm, "") })
   )
 
 /** Writes each sample as NAME.ts, and returns these names. Others import a sample by its `file`, in its last form. */
@@ -83,8 +78,8 @@ export const writeSamples = (project, samples) => {
 /** Writes the samples and the examples of a manual into a project, and returns the names of these files. */
 export const writeManual = (project, manual) => {
   const examples = examplesOf(manual)
-  for (const file of examples) cpSync(join(manual.folder, file), join(project, file))
-  return [...writeSamples(project, samplesOf(manual.folder, pagesOf(manual))), ...examples]
+  for (const file of examples) cpSync(join(manual, file), join(project, file))
+  return [...writeSamples(project, samplesOf(manual, pagesOf(manual))), ...examples]
 }
 
 const strictness = {
@@ -102,13 +97,10 @@ const strictness = {
   }
 }
 
-/** Writes a configuration with the `plain` or the `strictest` options, and returns the command that compiles it. */
+/** Writes a configuration with the `plain` or the `strictest` options, and returns the arguments of Node.js that compile it. */
 export const compilerFor = (project, name, files) => {
   const { base, options } = strictness[name]
   const compilerOptions = { ...options, types: ["node"], noEmit: true, allowImportingTsExtensions: true }
   writeFileSync(join(project, `${name}.json`), JSON.stringify({ extends: base, files, compilerOptions }))
-  return compilerOf(join(project, `${name}.json`))
+  return [join(root, "node_modules", "@typescript", "native", "bin", "tsc"), "-p", join(project, `${name}.json`)]
 }
-
-/** Returns the arguments of Node.js that compile a project. */
-export const compilerOf = (config) => [join(root, "node_modules", "@typescript", "native", "bin", "tsc"), "-p", config]

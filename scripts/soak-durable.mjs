@@ -21,11 +21,11 @@ const tables = ["actors", "answers", "counters", "expiry", "keys", "outbox"]
 
 class Deposit extends Actor.Message("Deposit") {}
 class Transfer extends Actor.Request("Transfer", { payload: { to: Schema.String }, success: Schema.Int }) {}
-class Read extends Actor.Request("Read", { success: Schema.Tuple(Schema.Int, Schema.Int) }) {}
+class Read extends Actor.Request("Read", { success: Schema.Tuple([Schema.Int, Schema.Int]) }) {}
 
 const Account = DurableActor.make("Account", {
   messages: [Deposit, Transfer, Read],
-  state: Schema.Tuple(Schema.Int, Schema.Int),
+  state: Schema.Tuple([Schema.Int, Schema.Int]),
   initial: () => [0, 0]
 }).on((self) => ({
   Deposit: ([paid, received]) => [paid, received + 1],

@@ -8,8 +8,9 @@
 // 5. a bundle needs no optional package, unless its module is made for that package;
 // 6. the package is small, prints its version, and names lines of src in stack traces;
 // 7. `synod/durable` has the modules of `synod`, and loads only what durable actors need;
-// 8. publint and attw find no fault.
-// usage: node scripts/tarball.mjs, after a build
+// 8. an editor shows documentation at each overload;
+// 9. publint and attw find no fault.
+// usage: node scripts/tarball.mjs
 import { buildSync } from "esbuild"
 import { spawnSync } from "node:child_process"
 import {
@@ -27,8 +28,9 @@ import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
+import { ensureBuilt } from "./build.mjs"
 import { supportedModules } from "./modules.mjs"
-import { translated } from "./package/effect3.mjs"
+import { checkOverloads } from "./package/editor.mjs"
 import { checkLoads } from "./package/loads.mjs"
 import { manifest, namesIn, publicModules, root, sourceOf } from "./package/manifest.mjs"
 
@@ -211,7 +213,7 @@ const faultOfStack = () => {
 }
 
 try {
-  if (!existsSync(join(root, "dist"))) throw new Error("dist is missing: run npm run build first")
+  if (!ensureBuilt("package")) throw new Error("the build failed, see above")
   const tarball = pack()
   const installed = install(tarball)
   const open = publicModules().map(({ path }) => path)
@@ -242,6 +244,7 @@ try {
   }
   console.log(`joined modules: ${single.length} compared`)
   console.log(checkLoads(installed))
+  console.log(checkOverloads(installed))
 
   bundleWithoutOptional(open.filter((name) => !integrations.test(name)).map(specifier))
   const extra = optionalIn(
@@ -269,16 +272,12 @@ try {
     if (printed !== manifest.version) failures.push(`${name} --version prints ${printed}, not ${manifest.version}`)
   }
 
-  const shop = ["demo", "shop", "--json", "--customers", "30"]
-  const sale = run(process.execPath, [join(installed, manifest.bin.synod), ...shop], temporary)
-  if (sale.status !== 0) failures.push(`the shop does not run from the package:\n${sale.text}`)
-
   // an application has esbuild only if it has installed it
   rmSync(join(temporary, "node_modules", "esbuild"))
   copyFileSync(join(installed, "examples", "models", "queue.ts"), join(temporary, "queue.ts"))
   const checked = run(process.execPath, [join(installed, manifest.bin.synod), "check", "./queue.ts"], temporary)
   if (checked.status !== 0) failures.push(`synod check does not read a model without esbuild:\n${checked.text}`)
-  const shopCheck = ["check", join(installed, translated, "examples", "shop", "check.ts"), "--max-faults", "0"]
+  const shopCheck = ["check", join(installed, "examples", "shop", "check.ts"), "--max-faults", "0"]
   const actors = run(process.execPath, [join(installed, manifest.bin.synod), ...shopCheck], temporary)
   if (actors.status !== 0) failures.push(`synod check does not check the shop from the package:\n${actors.text}`)
 

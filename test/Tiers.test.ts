@@ -33,9 +33,7 @@ describe("the tiers", () => {
     const run = tiers.flatMap(projectsOf).flatMap((project) =>
       listed.filter(({ projectName }) => projectName === project).map(({ file }) => path.relative(root, file))
     )
-    // the check of the edition runs these tests
-    const onlyOnEffect4 = /\.e4\.(live\.)?test\.ts$/
-    expect(run.toSorted()).toEqual(testFiles.filter((name) => !onlyOnEffect4.test(name)).toSorted())
+    expect(run.toSorted()).toEqual(testFiles.toSorted())
   })
 
   it("are all in the plan of .ci/run", () => {

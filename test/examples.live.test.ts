@@ -1,4 +1,4 @@
-/** Runs every program in examples/ on Effect 3, and compares its output with its last comment. */
+/** Runs every program in examples/, and compares its output with its last comment. */
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import { build } from "esbuild"
 import { execFile } from "node:child_process"

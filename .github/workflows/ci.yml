@@ -47,8 +47,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: .ci/run programs install
-      - run: node scripts/effect4/verify.mjs --effect latest
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: node scripts/other-effect.mjs latest
 
   systems:
     name: ${{ matrix.os }}

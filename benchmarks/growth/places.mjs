@@ -9,8 +9,8 @@ import { join } from "node:path"
 import process from "node:process"
 import { ClusterNode, Pbft } from "synod"
 import { Client } from "synod/client"
-import * as Processes from "../../scripts/effect4/verify/processes.mjs"
 import { root } from "../../scripts/package/manifest.mjs"
+import * as Processes from "../../scripts/support/processes.mjs"
 import { countServer, timedChild, until } from "./row.mjs"
 
 const secret = randomBytes(32).toString("hex")

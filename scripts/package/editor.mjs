@@ -1,4 +1,4 @@
-// Checks what an editor shows at the call of a function, in a built package of either edition.
+// Checks what an editor shows at the call of a function, in a built package.
 import { join } from "node:path"
 import ts from "typescript"
 

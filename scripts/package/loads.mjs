@@ -1,4 +1,4 @@
-// Checks what `synod/durable` loads in a built package of either edition.
+// Checks what `synod/durable` loads in a built package.
 import { buildSync } from "esbuild"
 import { spawnSync } from "node:child_process"
 import { existsSync, readFileSync } from "node:fs"

@@ -5,7 +5,9 @@ import { fileURLToPath } from "node:url"
 
 export const root = fileURLToPath(new URL("../..", import.meta.url))
 
-export const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
+export const readJson = (file) => JSON.parse(readFileSync(file, "utf8"))
+
+export const manifest = readJson(join(root, "package.json"))
 
 /** Returns the names of the files with an extension, in a folder and below. */
 export const namesIn = (folder, extension) =>

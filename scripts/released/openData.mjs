@@ -3,7 +3,7 @@
 import { build } from "esbuild"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { node } from "../effect4/verify/processes.mjs"
+import { node } from "../support/processes.mjs"
 
 /** Joins programs of the folder `data` into a file of the application. They import Effect from the module `effect`. */
 export const bundle = (application, file, programs, effect = "effect") =>

@@ -1,4 +1,4 @@
-/** What stops `next build`. The part `frameworks` of `scripts/effect4/verify.mjs` runs the real one. */
+/** What stops `next build`. The part `frameworks` of `scripts/installed.mjs` runs the real one. */
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"

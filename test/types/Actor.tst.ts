@@ -17,7 +17,6 @@ import * as Router from "synod/actor/Router"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
 import { describe, expect, test } from "tstyche"
-import * as OldSchema from "../old/Schema.js"
 
 class Deposit extends Actor.Message("Deposit", { amount: Schema.Int }) {}
 class Close extends Actor.Message("Close") {}
@@ -28,7 +27,7 @@ class Withdraw extends Actor.Request("Withdraw", {
   failure: Schema.String
 }) {}
 class Tagged extends Schema.TaggedClass<Tagged>()("Tagged", { n: Schema.Int }) {}
-class Asked extends OldSchema.TaggedRequest<Asked>()("Asked", {
+class Asked extends Actor.Request("Asked", {
   payload: { n: Schema.Int },
   success: Schema.NumberFromString,
   failure: Schema.Date

@@ -89,7 +89,7 @@ test("jobOptions has the tags of the jobs, and onGiveUp turns that job into a me
   expect(DurableActor.make).type.not.toBeCallableWith("x", { ...withJobs, jobOptions: { Add: {} } })
   const onGiveUp = (job: Mail) => job
   expect(DurableActor.make).type.not.toBeCallableWith("x", { ...withJobs, jobOptions: { Mail: { onGiveUp } } })
-  const retry = Schedule.mapEffect(Schedule.forever, () => Rates)
+  const retry = Schedule.map(Schedule.forever, () => Rates)
   expect(DurableActor.make).type.not.toBeCallableWith("x", { ...withJobs, jobOptions: { Mail: { retry } } })
 })
 

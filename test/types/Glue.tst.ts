@@ -17,11 +17,11 @@ test("a request has the exact types of its Schemas", () => {
 })
 
 test("they need no service in HttpApi and in an Rpc", () => {
-  const endpoint = HttpApiEndpoint.post("add", "/").setPayload(Add.schema).addSuccess(Add.success).addError(Add.failure)
+  const endpoint = HttpApiEndpoint.post("add", "/", { payload: Add.schema, success: Add.success, error: Add.failure })
   const rpc = Rpc.make("Read", { payload: Read.schema, success: Read.success, error: Read.failure })
-  expect<HttpApiEndpoint.HttpApiEndpoint.Success<typeof endpoint>>().type.toBe<{ readonly total: number }>()
-  expect<HttpApiEndpoint.HttpApiEndpoint.Context<typeof endpoint>>().type.toBe<never>()
-  expect<Rpc.Context<typeof rpc>>().type.toBe<never>()
+  expect<HttpApiEndpoint.Success<typeof endpoint>["Type"]>().type.toBe<{ readonly total: number }>()
+  expect<HttpApiEndpoint.ServerServices<typeof endpoint>>().type.toBe<never>()
+  expect<Rpc.Services<typeof rpc>>().type.toBe<never>()
 })
 
 test("a program may still give the type arguments of a request, or be generic in its answer", () => {

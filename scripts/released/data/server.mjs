@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs"
 import { resolve } from "node:path"
 import process from "node:process"
 import { describe, it } from "node:test"
-import { freePorts, node, start, stopAll, until } from "../../effect4/verify/processes.mjs"
+import { freePorts, node, start, stopAll, until } from "../../support/processes.mjs"
 import { dataOf, matches, readJson } from "./support.mjs"
 
 process.on("exit", stopAll)

@@ -10,7 +10,7 @@ import { deepStrictEqual, ok } from "node:assert"
 import { resolve } from "node:path"
 import { describe, it } from "node:test"
 import * as Synod from "synod"
-import { node as runNode } from "../../effect4/verify/processes.mjs"
+import { node as runNode } from "../../support/processes.mjs"
 import {
   counter,
   hasFinished,

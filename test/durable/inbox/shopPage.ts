@@ -3,8 +3,6 @@ import assert from "node:assert/strict"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
-import { edition } from "synod/durable/workflows/internal/effectWorkflows"
-import { codeForEffect3 } from "../../../scripts/package/effect3.mjs"
 import { programOf } from "../../program.js"
 import { repository } from "../../repository.js"
 
@@ -30,7 +28,7 @@ export const compilePage = async (name, work = "task") => {
   for (const file of ["shop.ts", "ship.ts", "fulfil.ts"]) {
     const printed = blockOf(`// ${file}\n`)
     const code = file === "shop.ts" && work === "workflow" ? withWorkflow(printed) : printed
-    writeFileSync(join(folder, file), edition === 3 ? codeForEffect3(code) : code)
+    writeFileSync(join(folder, file), code)
   }
   return pathToFileURL(await programOf(pathToFileURL(join(folder, "shop.ts")))).href
 }

@@ -1,7 +1,7 @@
 /** Installs examples/agent as its README says, and starts its processes. */
 import { execFile, spawn } from "node:child_process"
 import { once } from "node:events"
-import { copyFileSync, mkdtempSync, readFileSync } from "node:fs"
+import { mkdtempSync, renameSync } from "node:fs"
 import { type AddressInfo, connect, createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -9,7 +9,7 @@ import process from "node:process"
 import { promisify } from "node:util"
 import { expect, onTestFinished } from "vitest"
 import { freePorts } from "../../../benchmarks/harness/Ports.js"
-import { repository } from "../../repository.js"
+import { packed } from "../../../scripts/support/applications.mjs"
 
 export const soon = <A>(read: () => A | Promise<A>) => expect.poll(read, { timeout: 120_000, interval: 100 })
 
@@ -21,11 +21,10 @@ export const run = (folder: string, command: string, ...args: Array<string>) =>
     throw new Error(`${message}\n${stdout}`)
   })
 
-/** Returns the folder of the project. It takes the package that `npm run pack:effect4` and the stage have written. */
+/** Returns the folder of the project. */
 export const install = async () => {
-  const { version } = JSON.parse(readFileSync(join(repository, "package.json"), "utf8"))
   const folder = mkdtempSync(join(tmpdir(), "synod-agent-"))
-  copyFileSync(join(repository, `effect4/build/synod-effect4-${version}.tgz`), join(folder, "synod.tgz"))
+  renameSync(await packed(folder), join(folder, "synod.tgz"))
   await run(folder, "tar", "-xzf", "synod.tgz", "--strip-components=3", "package/examples/agent")
   await run(folder, "npm", "install", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund")
   return folder

@@ -7,8 +7,6 @@ import { join } from "node:path"
 import { expect, it, onTestFinished } from "vitest"
 import { temporaryFolder } from "../../../benchmarks/harness/Machine.js"
 import { ensureBuilt } from "../../../scripts/build.mjs"
-import { edition } from "../../../scripts/effect4/manifest.mjs"
-import { translated, writeTranslation } from "../../../scripts/package/effect3.mjs"
 import { loopback } from "../../network/certificates.js"
 import { buildImage, compose, manifestIn, root } from "./containers.js"
 
@@ -23,12 +21,9 @@ const bytesIn = (folder: string) =>
     .flatMap((name) => statSync(join(folder, name), { throwIfNoEntry: false }) ?? [])
     .reduce((sum, { blocks, size }) => sum + Math.max(size, 512 * blocks), 0)
 
-it.each([
-  [4, edition, "examples/scheduler"],
-  [3, manifestIn(root), `${translated}/examples/scheduler`]
-])("the project for Effect %i asks for the versions that Synod needs", (_, synod, folder) => {
-  writeTranslation()
-  const project = manifestIn(root + folder)
+it("the project asks for the versions that Synod needs", () => {
+  const synod = manifestIn(root)
+  const project = manifestIn(`${root}examples/scheduler`)
   expect(project.engines).toEqual(synod.engines)
   expect({ ...synod.dependencies, ...synod.optionalDependencies }).toMatchObject(project.dependencies)
   const required = Object.entries(synod.peerDependencies).filter(([name]) => !(name in synod.peerDependenciesMeta))
@@ -36,7 +31,7 @@ it.each([
 })
 
 it("its three containers serve from small folders, and lose no request at SIGTERM", { timeout: 600_000 }, async () => {
-  if (process.env["SCHEDULER_TARBALL"] === undefined) expect(ensureBuilt()).toBe(true)
+  if (process.env["SCHEDULER_TARBALL"] === undefined) expect(ensureBuilt("package")).toBe(true)
   const [home, secret] = [temporaryFolder("scheduler"), "a-secret-of-this-test-and-no-other"]
   onTestFinished(() => rmSync(home, { recursive: true }))
   const nodes = await compose(home, await buildImage(home), secret)

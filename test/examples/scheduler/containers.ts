@@ -8,19 +8,15 @@ import { promisify } from "node:util"
 import { expect, onTestFinished } from "vitest"
 import * as yaml from "yaml"
 import { freePorts } from "../../../benchmarks/harness/Ports.js"
-import { translated } from "../../../scripts/package/effect3.mjs"
 import { loopback } from "../../network/certificates.js"
 
 export const root = fileURLToPath(new URL("../../../", import.meta.url))
 export const manifestIn = (folder: string) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8"))
 
-/** A packed Synod of either edition. With it, npm really installs the packages, which needs a registry. */
+/** A packed Synod. With it, npm really installs the packages, which needs a registry. */
 const tarball = process.env["SCHEDULER_TARBALL"]
 
 const shell = (command: string, cwd: string) => promisify(exec)(command, { cwd })
-
-const unpack = (examples: string) =>
-  `tar -xzf synod.tgz --strip-components=${examples.split("/").length + 2} package/${examples}/scheduler`
 
 /** Replaces `npm install` and `npm prune` by links to the declared packages in this checkout. */
 const link = async (folder: string, omitsDev: boolean) => {
@@ -38,8 +34,8 @@ export const buildImage = async (home: string) => {
   mkdirSync(context)
   await shell(
     tarball === undefined
-      ? `cp -r "${root}${translated}/examples/scheduler/." . && touch synod.tgz`
-      : `cp "${tarball}" synod.tgz && (${unpack(`${translated}/examples`)} || ${unpack("examples")})`,
+      ? `cp -r "${root}examples/scheduler/." . && touch synod.tgz`
+      : `cp "${tarball}" synod.tgz && tar -xzf synod.tgz --strip-components=3 package/examples/scheduler`,
     context
   )
   const image = { context, files: "", workdir: "", env: {} as Record<string, string>, command: new Array<string>() }

@@ -42,7 +42,7 @@ it.live("a client from a public generator places an order", () =>
       Layer.provide(DurableActors.layer([ShowLive, OrderLive, CustomerLive], { lostAfter: "1 minute" })),
       Layer.provide([ActorStore.layerMemory, Layer.succeed(Payments, {})]),
       Layer.build,
-      Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromJson({ WEBHOOK_SECRET: "secret" }))
+      Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromUnknown({ WEBHOOK_SECRET: "secret" }))
     )
     yield* Effect.promise(() => buy(`http://127.0.0.1:${server.address().port}/actors`))
   }))

@@ -2,7 +2,7 @@
 import { build } from "esbuild"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
-import { root } from "../../package/manifest.mjs"
+import { root } from "../package/manifest.mjs"
 
 /** Returns the module that finds and starts the server. */
 export const loadPostgres = async () => {

@@ -1,4 +1,4 @@
-// Opens data in each of the named ways, in an application on Effect 4. It prints a line for each.
+// Opens data in each of the named ways. It prints a line for each.
 // usage: node opener.mjs WAY...
 import { Cause, Effect, Exit, Layer, Schema } from "effect"
 import process from "node:process"

@@ -1,15 +1,14 @@
 // Installs the package with the commands of the README and of the guide, beside several versions of Effect.
 import { deepEqual, equal, match, ok } from "node:assert/strict"
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
-import { delimiter, join } from "node:path"
-import process from "node:process"
-import { root } from "../../package/manifest.mjs"
-import { oldestEffect } from "../manifest.mjs"
-import { home, readJson } from "../stage.mjs"
-import { node, run } from "./processes.mjs"
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { manifest, readJson, root } from "../package/manifest.mjs"
+import { emptyProject } from "../support/applications.mjs"
+import { node } from "../support/processes.mjs"
+import { shell, withPnpm } from "./managers.mjs"
 import { replaceIn, withRelabelled } from "./relabelled.mjs"
 
-const pnpm = "pnpm@12.31.0"
+const oldestEffect = manifest.peerDependencies.effect.slice("^".length)
 
 const onFolders = ["ActorNode", "ClusterNode", "Storage"]
 const onServers = ["PostgresActorStore", "PostgresLog", "EtcdLog"]
@@ -17,21 +16,14 @@ const onServers = ["PostgresActorStore", "PostgresLog", "EtcdLog"]
 /** Returns the lines of a page that install the package, for this tarball. */
 const documented = (page, pattern, tarball) => {
   const lines = pattern.exec(readFileSync(join(root, page), "utf8"))
-  if (lines === null) throw new Error(`${page} no longer has the commands that install the edition for Effect 4`)
-  return lines[0].replace(/\S*synod-effect4\S*/, `"${tarball}"`)
+  if (lines === null) throw new Error(`${page} no longer has the commands that install the package`)
+  return lines[0].replace(/\S*synod-\S*\.tgz/, `"${tarball}"`)
 }
 
-const project = (folder, dependencies = {}) => {
-  mkdirSync(folder, { recursive: true })
-  writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module", private: true, dependencies }))
-  cpSync(join(import.meta.dirname, "opener.mjs"), join(folder, "opener.mjs"))
+const project = (folder, dependencies) => {
+  cpSync(join(import.meta.dirname, "opener.mjs"), join(emptyProject(folder, dependencies), "opener.mjs"))
   return folder
 }
-
-const quiet = { npm_config_audit: "false", npm_config_fund: "false", npm_config_ignore_scripts: "true" }
-
-const shell = (commands, folder, variables) =>
-  run("sh", ["-ec", commands], folder, { ...process.env, ...quiet, ...variables })
 
 const effectIn = (folder) => readJson(join(folder, "node_modules/effect/package.json")).version
 
@@ -68,8 +60,8 @@ const withChangedId = async (folder) => {
 }
 
 export const otherVersions = async (tarball, folder) => {
-  const plain = documented("README.md", /^npm install \S*synod-effect4\S*$/m, tarball)
-  const commands = documented("docs/guide/getting-started.md", /^v=.*\nnpm install .*synod-effect4.*/m, tarball)
+  const plain = documented("README.md", /^npm install \S*synod-\S*\.tgz$/m, tarball)
+  const commands = documented("docs/guide/getting-started.md", /^v=.*\nnpm install .*synod-\S*\.tgz.*/m, tarball)
 
   const empty = project(join(folder, "empty"))
   await shell(plain, empty)
@@ -77,13 +69,10 @@ export const otherVersions = async (tarball, folder) => {
 
   await besidePinned(join(folder, "pinned"), commands, "npm")
 
-  const tools = project(join(folder, "tools"))
-  await shell(`npm install ${pnpm} --ignore-scripts=false`, tools)
-  await besidePinned(join(folder, "pnpm"), commands.replace("npm install", "pnpm add --ignore-scripts"), "pnpm", {
-    PATH: `${join(tools, "node_modules/.bin")}${delimiter}${process.env.PATH}`
-  })
+  const forPnpm = commands.replace("npm install", "pnpm add --ignore-scripts")
+  await besidePinned(join(folder, "pnpm"), forPnpm, "pnpm", await withPnpm(folder))
 
-  const next = `4.${Number(effectIn(home).split(".")[1]) + 1}.0`
+  const next = `4.${Number(effectIn(root).split(".")[1]) + 1}.0`
   const later = project(join(folder, "later"))
   await withRelabelled(next, join(folder, "registry"), (url) => shell(plain, later, { npm_config_registry: url }))
   equal(effectIn(later), next)

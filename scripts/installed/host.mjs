@@ -1,13 +1,12 @@
-// A node with a gateway, in plain Effect 3 or 4, for any runtime. It prints the ports of two servers: one of Effect,
+// A node with a gateway, for any runtime. It prints the ports of two servers: one of Effect,
 // and one of node:http. SIGTERM stops it, and the variables SYNOD_* choose its store.
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect, Layer, Schema } from "effect"
+import { HttpServer } from "effect/http"
 import { once } from "node:events"
 import { createServer } from "node:http"
 import { Actor, ActorGateway, ActorNode, DurableActor } from "synod"
-
-const HttpServer = await import("forkChild" in Effect ? "effect/http/HttpServer" : "@effect/platform/HttpServer")
 
 class Deposit extends Actor.Request("Deposit", { success: Schema.Int }) {}
 class Balance extends Actor.Request("Balance", { success: Schema.Int }) {}

@@ -4,8 +4,8 @@ import { cpSync, createReadStream, readFileSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import { join } from "node:path"
 import process from "node:process"
-import { home, readJson } from "../stage.mjs"
-import { run } from "./processes.mjs"
+import { readJson, root } from "../package/manifest.mjs"
+import { run } from "../support/processes.mjs"
 
 const names = ["effect", "@effect/platform-node", "@effect/platform-node-shared", "@effect/sql-pg"]
 
@@ -19,7 +19,7 @@ export const replaceIn = (file, before, after) => {
 const relabel = async (name, version, parent) => {
   const folder = join(parent, name, "package")
   const isNeeded = (file) => !/\.(ts|map|md)$/.test(file)
-  cpSync(join(home, "node_modules", name), folder, { recursive: true, filter: isNeeded })
+  cpSync(join(root, "node_modules", name), folder, { recursive: true, filter: isNeeded })
 
   const manifest = readJson(join(folder, "package.json"))
   if (name === "effect") replaceIn(join(folder, "dist/internal/version.js"), manifest.version, version)
@@ -35,7 +35,7 @@ const relabel = async (name, version, parent) => {
 
 /** Calls `use` with the address of the registry. It sends npm to its usual registry for all other packages. */
 export const withRelabelled = async (version, folder, use) => {
-  const usual = (await run("npm", ["config", "get", "registry"], home, process.env)).trim().replace(/\/$/, "")
+  const usual = (await run("npm", ["config", "get", "registry"], root, process.env)).trim().replace(/\/$/, "")
   const packages = new Map()
   for (const name of names) packages.set(name, await relabel(name, version, folder))
 

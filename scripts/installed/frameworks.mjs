@@ -3,10 +3,10 @@ import assert from "node:assert/strict"
 import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { root } from "../../package/manifest.mjs"
-import { installed } from "./applications.mjs"
-import { loadPostgres } from "./postgres.mjs"
-import { freePorts, kill, node, run, start, until } from "./processes.mjs"
+import { root } from "../package/manifest.mjs"
+import { installed } from "../support/applications.mjs"
+import { loadPostgres } from "../support/postgres.mjs"
+import { freePorts, kill, node, run, start, until } from "../support/processes.mjs"
 
 const packages = ["next@16.5.3", "react@19.3.1", "react-dom@19.3.1", "fastify@5.12.10", "@fastify/websocket@11.3.8"]
 

@@ -1,10 +1,10 @@
-// Runs nodes of both editions on Bun and on Deno.
+// Runs nodes on Bun and on Deno.
 import { deepEqual, equal, match } from "node:assert/strict"
 import { cpSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
-import { loadPostgres } from "./postgres.mjs"
-import { freePorts, kill, run, start, until } from "./processes.mjs"
+import { loadPostgres } from "../support/postgres.mjs"
+import { freePorts, kill, run, start, until } from "../support/processes.mjs"
 
 /** The packages of their makers. docs/guide/getting-started.md names these versions. */
 const packages = ["bun@1.5.0", "deno@2.9.6"]
@@ -106,18 +106,16 @@ const refusesSimulations = async ([command, ...args], folder) => {
   match(await run(command, [...args, "simulation.mjs"], folder), /need Node\.js[^]*need Node\.js/)
 }
 
-export const otherRuntimes = async (applications, tools) => {
+export const otherRuntimes = async (folder, tools) => {
   const runtimes = await install(tools)
   const postgres = await (await loadPostgres()).start()
   try {
-    for (const [edition, folder] of Object.entries(applications)) {
-      cpSync(join(import.meta.dirname, "host.mjs"), join(folder, "host.mjs"))
-      for (const [name, runtime] of Object.entries(runtimes)) {
-        console.log(`${name} with Effect ${edition}`)
-        await refusesSimulations(runtime, folder)
-        await onFolder(runtime, folder, name)
-        await onPostgres(runtime, folder, postgres, `${name.toLowerCase()}${edition}`)
-      }
+    cpSync(join(import.meta.dirname, "host.mjs"), join(folder, "host.mjs"))
+    for (const [name, runtime] of Object.entries(runtimes)) {
+      console.log(name)
+      await refusesSimulations(runtime, folder)
+      await onFolder(runtime, folder, name)
+      await onPostgres(runtime, folder, postgres, name.toLowerCase())
     }
   } finally {
     postgres.stop()

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict"
 import { copyFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { node } from "./processes.mjs"
+import { node } from "../support/processes.mjs"
 
 /** A server that answers nothing for one second. A closed loop would see that in one operation of a thousand. */
 const stalled = `
