@@ -47,8 +47,6 @@ export interface FiberObserver {
 export interface Surroundings {
   readonly services?: Services
   readonly annotate?: Annotate | undefined
-  /** Runs each operation. */
-  readonly around?: (<X>(f: () => X) => X) | undefined
   readonly observer?: FiberObserver | undefined
   /** Can put a fiber off when it continues after a wait. */
   readonly gate?: Gate | undefined
@@ -118,13 +116,6 @@ const watched = (parent: Fiber.Fiber<unknown, unknown>, onResume: (fiber: unknow
   }
 }
 
-const within = (tracer: Tracer.Tracer, around: NonNullable<Surroundings["around"]>): Tracer.Tracer =>
-  Tracer.make({
-    span: (options) => tracer.span(options),
-    context: (operation, fiber) =>
-      around(() => tracer.context ? tracer.context(operation, fiber) : operation["~effect/Effect/evaluate"](fiber))
-  })
-
 const failurePrototype: unknown = Object.getPrototypeOf(Exit.fail(undefined))
 
 /** It runs for each operation. Operations have many shapes, which makes it slow to read a field. */
@@ -140,10 +131,8 @@ export const observing =
     return tracer.context ? tracer.context(operation, fiber) : operation["~effect/Effect/evaluate"](fiber)
   }
 
-const observedBy = (tracer: Tracer.Tracer, observer: FiberObserver | undefined): Tracer.Tracer =>
-  observer === undefined
-    ? tracer
-    : Tracer.make({ span: (options) => tracer.span(options), context: observing(tracer, observer) })
+const observedBy = (tracer: Tracer.Tracer, observer: FiberObserver): Tracer.Tracer =>
+  Tracer.make({ span: (options) => tracer.span(options), context: observing(tracer, observer) })
 
 /** Replaces a service of a running fiber, until the operator that has provided it ends. */
 export const replaceService = <I, S>(fiber: Fiber.Fiber<unknown, unknown>, tag: Context.Key<I, S>, service: S): void =>
@@ -155,7 +144,7 @@ export const replaceService = <I, S>(fiber: Fiber.Fiber<unknown, unknown>, tag: 
  */
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { annotate, around, gate, observer, onResume, services = [], tasks }: Surroundings
+  { annotate, gate, observer, onResume, services = [], tasks }: Surroundings
 ): Effect.Effect<A, E, R> =>
   Effect.withFiber((fiber) => {
     let { context } = fiber
@@ -163,9 +152,8 @@ export const surrounded = <A, E, R>(
     if (annotate !== undefined) {
       context = Context.add(context, CurrentLogAnnotations, annotate(fiber.getRef(CurrentLogAnnotations)))
     }
-    if (around !== undefined || observer !== undefined) {
-      const tracer = observedBy(fiber.getRef(Tracer.Tracer), observer)
-      context = Context.add(context, Tracer.Tracer, around === undefined ? tracer : within(tracer, around))
+    if (observer !== undefined) {
+      context = Context.add(context, Tracer.Tracer, observedBy(fiber.getRef(Tracer.Tracer), observer))
     }
     if (gate !== undefined) context = Context.add(context, Scheduler.Scheduler, paced(fiber, gate))
     else if (tasks !== undefined) context = Context.add(context, Scheduler.Scheduler, counted(fiber, tasks))

@@ -26,7 +26,6 @@ import * as Stream from "effect/Stream"
 import { resolve } from "node:path"
 import type { ActorArchiveError } from "../../cluster/internal/backup/error.js"
 import * as Files from "../../cluster/internal/backup/files.js"
-import * as OldStream from "../../old/Stream.js"
 import { bytesOfBackup, recordIfComplete } from "./internal/stores/archive/backup.js"
 import { exportOf } from "./internal/stores/archive/export.js"
 import { importInto } from "./internal/stores/archive/import.js"
@@ -120,11 +119,9 @@ export const unseal: Effect.Effect<boolean, ActorArchiveError | ActorStoreError,
  * @since 0.3.0
  * @category export
  */
-export const exportStream: Stream.Stream<Uint8Array, ActorArchiveError | ActorStoreError, ActorStore> = OldStream
-  .flatMap(
-    ActorStore,
-    exportOf
-  )
+export const exportStream: Stream.Stream<Uint8Array, ActorArchiveError | ActorStoreError, ActorStore> = Stream.unwrap(
+  Effect.map(ActorStore, exportOf)
+)
 
 /**
  * Writes an archive into a file, which only its owner may read. An existing file is replaced when the new one is whole

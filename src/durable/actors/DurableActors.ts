@@ -6,13 +6,12 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import type * as Stream from "effect/Stream"
+import * as Stream from "effect/Stream"
 import type { NeedsOf } from "../../actor/declare/internal/types.js"
 import type { Description } from "../../cluster/contract/actors/data.js"
 import { purpose } from "../../cluster/internal/purpose.js"
 import { buildFresh } from "../../fibers/Instances.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
-import * as OldStream from "../../old/Stream.js"
 import type { OutcomeUnknown } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { Ref } from "./DurableActor.js"
 import type { SteeringError } from "./internal/attachments.js"
@@ -148,6 +147,10 @@ export type { Health } from "./internal/health.js"
  */
 export const health: Effect.Effect<Health, never, DurableActors> = Effect.map(DurableActors, healthOf)
 
+const streamOf = <A, E>(
+  f: (node: DurableActors["Service"]) => Stream.Stream<A, E>
+): Stream.Stream<A, E, DurableActors> => Stream.unwrap(Effect.map(DurableActors, f))
+
 /**
  * Lists the ids of the actors of a type that have a stored state or a reminder, in no order. The listings read the store
  * in pages, so they may miss what changes meanwhile.
@@ -156,7 +159,7 @@ export const health: Effect.Effect<Health, never, DurableActors> = Effect.map(Du
  * @category inspection
  */
 export const ids = (type: Type<never>): Stream.Stream<string, ActorStoreError, DurableActors> =>
-  OldStream.flatMap(DurableActors, (node) => inspection.ids(node, type.name))
+  streamOf((node) => inspection.ids(node, type.name))
 
 /**
  * Lists the reminders of all actors, in no order.
@@ -164,8 +167,7 @@ export const ids = (type: Type<never>): Stream.Stream<string, ActorStoreError, D
  * @since 0.3.0
  * @category inspection
  */
-export const reminders: Stream.Stream<inspection.Reminder, ActorStoreError, DurableActors> = OldStream.flatMap(
-  DurableActors,
+export const reminders: Stream.Stream<inspection.Reminder, ActorStoreError, DurableActors> = streamOf(
   inspection.reminders
 )
 
@@ -176,8 +178,7 @@ export const reminders: Stream.Stream<inspection.Reminder, ActorStoreError, Dura
  * @since 0.3.0
  * @category inspection
  */
-export const deadLetters: Stream.Stream<inspection.DeadLetter, ActorStoreError, DurableActors> = OldStream.flatMap(
-  DurableActors,
+export const deadLetters: Stream.Stream<inspection.DeadLetter, ActorStoreError, DurableActors> = streamOf(
   inspection.deadLetters
 )
 
@@ -262,10 +263,8 @@ export const find = <S, Indexes, Name extends keyof Indexes & string>(
   options: NoInfer<queries.Options<Indexes[Name]>> = {}
 ): Stream.Stream<queries.Found<S>, ActorStoreError | QueryRefused, DurableActors> =>
   // they were decoded with the Schema of this type
-  OldStream.flatMap(
-    DurableActors,
-    (node) =>
-      queries.find(node.env, listed(node, type), index, options) as Stream.Stream<never, ActorStoreError | QueryRefused>
+  streamOf((node) =>
+    queries.find(node.env, listed(node, type), index, options) as Stream.Stream<never, ActorStoreError | QueryRefused>
   )
 
 /**
@@ -275,8 +274,7 @@ export const find = <S, Indexes, Name extends keyof Indexes & string>(
  * @since 0.4.0
  * @category deploys
  */
-export const waitingMessages: Stream.Stream<deploys.WaitingMessage, ActorStoreError, DurableActors> = OldStream.flatMap(
-  DurableActors,
+export const waitingMessages: Stream.Stream<deploys.WaitingMessage, ActorStoreError, DurableActors> = streamOf(
   deploys.waitingMessages
 )
 
@@ -291,10 +289,7 @@ export const keptStates = <S>(
   type: Type<never, S>
 ): Stream.Stream<deploys.KeptState<S>, ActorStoreError, DurableActors> =>
   // they were decoded with the Schema of this type
-  OldStream.flatMap(
-    DurableActors,
-    (node) => deploys.keptStates(node, listed(node, type)) as Stream.Stream<never, ActorStoreError>
-  )
+  streamOf((node) => deploys.keptStates(node, listed(node, type)) as Stream.Stream<never, ActorStoreError>)
 
 /**
  * Rewrites all states, rows and stored messages of a type with its present Schemas. The stream reports the progress, and ends when
@@ -322,7 +317,7 @@ export const keptStates = <S>(
  * @category deploys
  */
 export const migrate = (type: Type<never>): Stream.Stream<deploys.MigrationStatus, never, DurableActors> =>
-  OldStream.flatMap(DurableActors, (node) => deploys.migrate(node, listed(node, type)))
+  streamOf((node) => deploys.migrate(node, listed(node, type)))
 
 /**
  * Reads the progress of `migrate` from the store. It starts nothing.

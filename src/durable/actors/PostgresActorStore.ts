@@ -1,7 +1,6 @@
 /**
  * The store of durable actors in PostgreSQL: plain tables, with a row for each actor. Nodes keep no data, and any number
- * of them can run. Needs PostgreSQL 13 or later, and the packages `@effect/sql` and `@effect/sql-pg`; so import this
- * module by its path.
+ * of them can run. Needs PostgreSQL 13 or later, and the package `@effect/sql-pg`; so import this module by its path.
  *
  * Guarantee: that of durable actors, as far as the server keeps what it has committed. With a synchronous standby this
  * includes its failure. An asynchronous standby that is promoted may lack confirmed steps.
@@ -19,8 +18,7 @@
  * ```ts
  * import { Layer, Redacted } from "effect"
  * import { Network } from "synod"
- * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
- *
+ *  *
  * const peers = { a: { host: "10.0.0.1", port: 7000 }, b: { host: "10.0.0.2", port: 7000 } }
  * const store = PostgresActorStore.layerConnect({ url: Redacted.make("postgres://app@db/shop") }, { node: "a" }).pipe(
  *   Layer.provide(Network.layerTcp({ cluster: "shop", secret: process.env["SYNOD_SECRET"]!, node: "a", listen: peers.a, peers }))
@@ -45,7 +43,6 @@ import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { configured } from "../../network/internal/config.js"
 import { beforeJoining } from "../../network/internal/tcp/Admission.js"
 import { Network } from "../../network/Network.js"
-import * as OldLayer from "../../old/Layer.js"
 import { Backlog } from "../../postgres/backlog.js"
 import { integer, onlyRow, reading, type Row } from "../../postgres/columns.js"
 import { layerClient } from "../../postgres/connect.js"
@@ -105,8 +102,7 @@ export interface Options {
  * ```ts
  * import { PgClient } from "@effect/sql-pg"
  * import { Layer, Redacted } from "effect"
- * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
- *
+ *  *
  * // with the configuration of the client that the application already uses
  * const client = PgClient.layer({ url: Redacted.make("postgres://app@localhost/shop") })
  * const store = Layer.provide(PostgresActorStore.layer({ node: "a", schema: "carts" }), client)
@@ -174,8 +170,7 @@ const open = (client: SqlClient, schema: string, wanted: number | undefined) =>
  * ```ts
  * import { PgClient } from "@effect/sql-pg"
  * import { Config, Layer } from "effect"
- * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
- *
+ *  *
  * const store = PostgresActorStore.layerConfig({ node: Config.String("NODE") }).pipe(
  *   Layer.provide(PgClient.layerConfig({ url: Config.Redacted("DATABASE_URL") }))
  * )
@@ -195,8 +190,7 @@ export const layerConfig = (
  * @example
  * ```ts
  * import { Redacted } from "effect"
- * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
- *
+ *  *
  * const store = PostgresActorStore.layerConnect({ url: Redacted.make("postgres://app@localhost/shop") }, { node: "a" })
  * ```
  *
@@ -209,7 +203,10 @@ export const layerConnect = (
 ): Layer.Layer<ActorStore, ActorStoreError, Network> =>
   Layer.provide(
     layer(options),
-    OldLayer.mapError(layerClient(connection, startMillisOf(options.startTimeout)), failure)
+    Layer.catch(
+      layerClient(connection, startMillisOf(options.startTimeout)),
+      (error) => Layer.effect(PgClients.PgClient, Effect.fail(failure(error)))
+    )
   )
 
 /**
@@ -218,8 +215,7 @@ export const layerConnect = (
  * @example
  * ```ts
  * import { Config } from "effect"
- * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
- *
+ *  *
  * const store = PostgresActorStore.layerConnectConfig({ url: Config.Redacted("DATABASE_URL") }, { node: Config.String("NODE") })
  * ```
  *
@@ -241,8 +237,7 @@ export const layerConnectConfig = (
  * ```ts
  * import { PgClient } from "@effect/sql-pg"
  * import { Effect, Redacted } from "effect"
- * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
- *
+ *  *
  * const owner = PgClient.layer({ url: Redacted.make("postgres://owner@localhost/shop") })
  * const deploy = PostgresActorStore.migrate({ schema: "carts" }).pipe(Effect.provide(owner))
  * ```

@@ -35,7 +35,7 @@ export interface Ground {
   readonly node: Effect.Effect<Node>
   /** A check uses the same services in its model and in a replay, so this is the mode of its model in both. */
   readonly mode: Mode
-  /** Removes the surroundings of a test from the services of a layer. On Effect 4 its clock would replace that of the node. */
+  /** Removes the surroundings of a test from the services of a layer. Its clock would replace that of the node. */
   readonly ownOf?: (context: Context.Context<never>) => Context.Context<never>
 }
 

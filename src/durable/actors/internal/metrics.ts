@@ -3,7 +3,6 @@ import * as Metric from "effect/Metric"
 import type { HostReport } from "../../../cluster/contract/actors/data.js"
 import { kindOf } from "../../../cluster/contract/actors/groups.js"
 import * as Metrics from "../../../fibers/Metrics.js"
-import { cached } from "./schemas/manifests.js"
 
 const gauge = (name: string, description: string) => Metric.gauge(`synod_durable_${name}`, { description })
 const counter = (name: string, description: string) =>
@@ -87,13 +86,13 @@ export const backlogReporter = (node: string): (backlogs: ReadonlyArray<Backlog>
   const seriesOf = (one: Backlog): Series => {
     const { name } = one
     const kind = kindOf(one)
-    const names = cached(kinds, kind, () => new Map<string, Series>())
+    const names = kinds.getOrInsertComputed(kind, () => new Map<string, Series>())
     const label = names.has(name) || names.size < maxNames ? name : "(other)"
-    return cached(
-      names,
-      label,
-      () => ({ recorder: Metrics.recorder({ node, kind, name: label }), waiting: 0, oldestSeconds: 0 })
-    )
+    return names.getOrInsertComputed(label, () => ({
+      recorder: Metrics.recorder({ node, kind, name: label }),
+      waiting: 0,
+      oldestSeconds: 0
+    }))
   }
   return (backlogs) => {
     for (const one of backlogs) {

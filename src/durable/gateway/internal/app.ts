@@ -32,7 +32,7 @@ const noSocket = Effect.succeed(
   })
 )
 
-/** After a handshake that its WebSocket refuses, Effect 3 would wait forever. */
+/** The gateway answers any other request itself, with the reason. */
 const isHandshake = ({ headers, method }: HttpServerRequest): boolean =>
   method === "GET" && headers["upgrade"]?.toLowerCase() === "websocket" && headers["sec-websocket-version"] === "13" &&
   /^[+/0-9A-Za-z]{22}==$/.test(headers["sec-websocket-key"] ?? "") && headers["sec-websocket-protocol"] === undefined

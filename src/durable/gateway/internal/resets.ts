@@ -1,7 +1,7 @@
 /**
- * Node.js removes its listener for errors from a connection that asks for an upgrade, and Effect 3 adds none. A reset
- * would then end the process, even while a middleware runs before the gateway. The gateway does not know its server
- * yet, so it listens on the connections of each server that takes upgrades.
+ * Node.js removes its listener for errors from a connection that asks for an upgrade. A reset would then end the
+ * process, even while a middleware runs before the gateway. The gateway does not know its server yet, so it listens on
+ * the connections of each server that takes upgrades.
  */
 import * as Effect from "effect/Effect"
 import { constVoid } from "effect/Function"

@@ -14,7 +14,7 @@ import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import type { Head, Http } from "./client/http.js"
 import { lost } from "./client/setbacks.js"
-import * as RpcSockets from "./rpc/socketIo.js"
+import { readFrames } from "./rpc/readFrames.js"
 
 /** No piece of a body is empty. */
 const end = ""
@@ -26,10 +26,10 @@ export const httpOver = (dial: (name: string) => Effect.Effect<Socket>): Http =>
   Effect.scoped(Effect.gen(function*() {
     const slash = url.indexOf("/")
     const socket = yield* dial(url.slice(0, slash))
-    const write = yield* RpcSockets.writerOf(socket)
+    const { write } = yield* socket.writer
     const [opened, ended] = [new Microtask.Latch(), new Microtask.Latch()]
     const response: { head?: Head; isWhole?: boolean } = {}
-    const read = RpcSockets.read(socket, () => opened.openUnsafe(), (frame) => {
+    const read = readFrames(socket, () => opened.openUnsafe(), (frame) => {
       if (response.head === undefined) {
         const { headers, status } = JSON.parse(String(frame))
         response.head = { status, headers: { get: (name) => headers[name] ?? null } }
@@ -59,16 +59,16 @@ const requestIn = (frame: string): HttpServerRequest => {
   } as unknown as HttpServerRequest // the routes read nothing else
 }
 
-/** A write fails if its socket has closed. On Effect 3 it dies instead, if the close comes just before it sends. */
+/** A write fails if its socket has closed. */
 const ignoreClose = (cause: Cause.Cause<unknown>): Effect.Effect<void> => {
-  const defects = [...defectsOf(cause)].filter((defect) => !String(defect).endsWith("(reading 'send')"))
-  return defects.length === 0 || [...errorsOf(cause)].length > 0 ? Effect.void : Effect.die(defects[0])
+  const defects = defectsOf(cause)
+  return defects.length === 0 || errorsOf(cause).length > 0 ? Effect.void : Effect.die(defects[0])
 }
 
 /** The gateway's side, until the page closes the socket. With `isBuffered` a proxy passes only the whole response on. */
 export const serveHttp = (routes: App, socket: Socket, isBuffered: boolean): Effect.Effect<void> =>
   Effect.scoped(Effect.gen(function*() {
-    const write = yield* RpcSockets.writerOf(socket)
+    const { write } = yield* socket.writer
     const [arrived, held] = [new Microtask.Latch(), new Array<string>()]
     let request = ""
     const send = (frames: ReadonlyArray<string>) => {
@@ -84,7 +84,7 @@ export const serveHttp = (routes: App, socket: Socket, isBuffered: boolean): Eff
       yield* send([end])
     })
     yield* Microtask.forkScoped(Effect.catchCause(Effect.scoped(respond), ignoreClose))
-    yield* Effect.ignore(RpcSockets.read(socket, constVoid, (frame) => {
+    yield* Effect.ignore(readFrames(socket, constVoid, (frame) => {
       request = String(frame)
       arrived.openUnsafe()
     }))

@@ -5,7 +5,6 @@ import type { Job } from "../../actors/internal/jobs/Job.js"
 import type { Node } from "../../actors/internal/node.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import type { Epoch } from "../../actors/internal/partition/Epoch.js"
-import { cached } from "../../actors/internal/schemas/manifests.js"
 import { chargeOfJob } from "../../actors/internal/step/Outbox.js"
 import { type Keys, laneOf } from "./names.js"
 
@@ -52,7 +51,7 @@ interface Lock {
 const locks = new WeakMap<Environment, Map<string, Lock>>()
 
 /** The attempts at one host by `lockOf`, until their finalizers have ended. */
-export const locksAt = (env: Environment): Map<string, Lock> => cached(locks, env, () => new Map())
+export const locksAt = (env: Environment): Map<string, Lock> => locks.getOrInsertComputed(env, () => new Map())
 
 export const lockOf = (job: Job, task: Keys): string => `${job.actorKey}/${laneOf(task)}`
 
@@ -63,7 +62,7 @@ export const isUnderWay = (job: Job, task: Keys): boolean =>
 const calm = new WeakMap<Epoch, Set<string>>()
 
 /** The keys of the shards in which nothing waits. A task without keys need not tell these of its success. */
-export const calmShardsOf = (epoch: Epoch): Set<string> => cached(calm, epoch, () => new Set())
+export const calmShardsOf = (epoch: Epoch): Set<string> => calm.getOrInsertComputed(epoch, () => new Set())
 
 /**
  * Returns how many more jobs a shard may start. A step that overfilled the outbox would be refused, so large payloads narrow the

@@ -1,8 +1,7 @@
 /** The options with which a task is added and found, and their checks. Each check throws a `RangeError`. */
-import type * as Duration from "effect/Duration"
+import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 import { clampedMillis } from "../../../fibers/clamping.js"
-import * as OldDuration from "../../../old/Duration.js"
 import { assertKnown } from "../../actors/internal/stores/options.js"
 import type { Definition, Of } from "./declaration.js"
 import type { Keys } from "./names.js"
@@ -63,7 +62,7 @@ const optionalKey = (title: string, name: string, key: unknown): string =>
 
 /** A negative duration counts as none, as the time until a moment that has passed does. */
 export const millisOf = (title: string, name: string, duration: Duration.Input): number => {
-  const decoded = Number.isNaN(duration) ? undefined : Option.getOrUndefined(OldDuration.decodeUnknown(duration))
+  const decoded = Number.isNaN(duration) ? undefined : Option.getOrUndefined(Duration.fromInput(duration))
   const millis = decoded === undefined ? NaN : clampedMillis(decoded)
   if (Number.isFinite(millis)) return millis
   throw new RangeError(`${title}: ${name} must be a finite duration, got ${String(duration)}`)

@@ -14,7 +14,6 @@ import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { Partition } from "../Feature.js"
 import type { Environment } from "../partition/Environment.js"
-import { cached } from "../schemas/manifests.js"
 import type { Activation } from "./Activation.js"
 import { interruptOf, isInAttempt, waitOf } from "./Lifecycle.js"
 import type { Stops } from "./Stops.js"
@@ -109,7 +108,7 @@ export class Handover {
   }
 
   onBegin(actor: Activation, tag: string): void {
-    cached(this.steps, classOf(actor, tag), () => ({ begun: 0, slow: 0 })).begun++
+    this.steps.getOrInsertComputed(classOf(actor, tag), () => ({ begun: 0, slow: 0 })).begun++
   }
 
   /** It closes in the instant in which the last blocker ends, or the next slow message of that actor would begin. */

@@ -11,6 +11,7 @@
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
+import * as AsyncContext from "../../../../fibers/AsyncContext.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { invariant } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
@@ -113,7 +114,8 @@ export class Lifecycle {
     const busy = this.becomeBusy("Running", describe)
     busy.fiber = runWithin(this.actor.epoch, effect, timeoutOf(busy), (exit) => {
       if (this.status._tag === "Stopped") this.onAbandoned?.()
-      else this.resume(() => onExit(exit))
+      // the fiber ends in the async context of its handler, which the next steps must not inherit
+      else AsyncContext.empty().runInAsyncScope(() => this.resume(() => onExit(exit)))
     })
   }
 

@@ -2,7 +2,6 @@
 import * as Effect from "effect/Effect"
 import type { Environment } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
-import { cached } from "../schemas/manifests.js"
 import type { Activation } from "./Activation.js"
 import type { Stopping } from "./types.js"
 
@@ -51,7 +50,7 @@ export class Stops {
 
     const wait = waits.begin("stop", () => `the stop of ${name}`)
     const stopped = { actor, since: wait.since, isAbandoned: false }
-    const ofType = cached(this.byType, actor.type.name, () => new Set()).add(stopped)
+    const ofType = this.byType.getOrInsertComputed(actor.type.name, () => new Set()).add(stopped)
     const onFinalized = (): void => {
       waits.end(wait)
       ofType.delete(stopped)

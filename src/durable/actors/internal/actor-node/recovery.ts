@@ -10,7 +10,6 @@ import { marginMillis, perSecond, reachedAt, slowClock } from "../../../../clust
 import { built } from "../../../../cluster/internal/foundation.js"
 import { defaultSchema, type Plan } from "../../../../cluster/internal/settings/plan.js"
 import * as Network from "../../../../network/Network.js"
-import * as OldLayer from "../../../../old/Layer.js"
 import { layerClient } from "../../../../postgres/connect.js"
 import { identifier } from "../../../../postgres/sql.js"
 import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
@@ -84,4 +83,9 @@ export const recoverDatabase = (
       yield* recoverMachines(sql, schema)
     }
     return true
-  }).pipe(Effect.scoped, Effect.provide(OldLayer.mapError(layerClient({ url }, 0), failure)))
+  }).pipe(
+    Effect.scoped,
+    Effect.provide(
+      Layer.catch(layerClient({ url }, 0), (error) => Layer.effect(PgClients.PgClient, Effect.fail(failure(error))))
+    )
+  )

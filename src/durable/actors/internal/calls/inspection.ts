@@ -4,7 +4,6 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { encodedBy } from "../../../../network/codec/tree/Schemas.js"
-import * as OldStream from "../../../../old/Stream.js"
 import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
 import { type Refused, textOf } from "../errors.js"
 import { type Notes, notesIn } from "../hosts/notes.js"
@@ -20,7 +19,7 @@ import { decodeOr, noMessage, unreadableDeadLetter } from "../rows/unreadable.js
 import { jsonIn } from "../schemas/manifests.js"
 import { noteOutsideRead } from "../step/Origin.js"
 import { hasExpiredKeys } from "../step/UsedKeys.js"
-import { readable, rowsOf } from "../stores/listings.js"
+import { expand, readable, rowsOf } from "../stores/listings.js"
 import { ActorStoreError } from "../stores/types.js"
 import { readValue, type Target } from "./calls.js"
 import { Witness } from "./Witness.js"
@@ -103,9 +102,9 @@ const messageOf = (
 
 /** It fails at its end if it has met a row that it cannot read. */
 export const ids = (node: Node, type: string): Stream.Stream<string, ActorStoreError> =>
-  OldStream.flatMap(Stream.fromEffect(noteOutsideRead(`lists the ids of ${type}`)), () => {
+  Stream.flatMap(Stream.fromEffect(noteOutsideRead(`lists the ids of ${type}`)), () => {
     let detail: string | undefined
-    const found = OldStream.mapConcat(rowsOf(node.env.store, "actors", part(type)), ([, key, value]) => {
+    const found = expand(rowsOf(node.env.store, "actors", part(type)), ([, key, value]) => {
       try {
         const { collections, id, reminders, state } = records.actorRow.decode(value)
         return state !== undefined || collections !== undefined || reminders.some(([name]) => name.startsWith(":"))

@@ -9,7 +9,6 @@ import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import { isOpen } from "../../../../postgres/OpenTransactions.js"
 import type { Environment } from "../partition/Environment.js"
 import { addressOf } from "../rows/rowKeys.js"
-import { cached } from "../schemas/manifests.js"
 
 /** The last row for an actor. */
 interface Joined {
@@ -41,7 +40,7 @@ const isOfOthers = (env: Environment, { at, fiber }: Joined, own: AnyFiber): boo
   fiber?.deref() !== own && env.tasks.now() - at < longestTransactionMillis
 
 export const noteJoinedRow = (env: Environment, actorKey: string, fiber: AnyFiber): void => {
-  const { actors, delivered, droppedAt } = cached(nodes, env, (): Memory => (
+  const { actors, delivered, droppedAt } = nodes.getOrInsertComputed(env, (): Memory => (
     { actors: new Map(), droppedAt: new Map(), delivered: new Set() }
   ))
   const earlier = actors.get(actorKey)

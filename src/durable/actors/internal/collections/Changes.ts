@@ -3,7 +3,6 @@ import * as Effect from "effect/Effect"
 import type { CollectionHead } from "../rows/records.js"
 import { reminderNames } from "../rows/rowKeys.js"
 import type { Entry } from "../schemas/ActorType.js"
-import { cached } from "../schemas/manifests.js"
 import type { Footprint } from "../step/Footprint.js"
 import type { Subject } from "../step/Subject.js"
 import type { ActorRows } from "./ActorRows.js"
@@ -45,7 +44,7 @@ export class Changes {
   }
 
   codecOf(name: string): RowCodec {
-    return cached(this.codecs, name, () => new RowCodec(this.subject, name, (loss) => this.keep(loss)))
+    return this.codecs.getOrInsertComputed(name, () => new RowCodec(this.subject, name, (loss) => this.keep(loss)))
   }
 
   private keep(loss: Loss): void {
@@ -56,7 +55,7 @@ export class Changes {
   }
 
   of(name: string): CollectionDraft {
-    return cached(this.drafts, name, () => {
+    return this.drafts.getOrInsertComputed(name, () => {
       const head = this.heads.find((one) => one.name === name) ??
         { name, generation: this.subject.epoch.unique(), size: 0, last: "", format: this.subject.type.format }
       return new CollectionDraft(head, this.rows, this.footprint, (row) => {

@@ -12,7 +12,6 @@ import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import { part } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { cached } from "../schemas/manifests.js"
 import { Conversion, progressKey, type Site } from "./Conversion.js"
 
 const prefixOf = ({ name }: ActorType): string => `#migrate/${part(name)}/`
@@ -45,7 +44,7 @@ export class Conversions implements Feature {
   heartbeat({ epoch, locks }: Partition): void {
     const { features: { collections, jobs, transactions }, host, turns } = this
     const { membership, releases, types } = host.env
-    const runs = cached(this.runs, epoch, () => {
+    const runs = this.runs.getOrInsertComputed(epoch, () => {
       epoch.onClose.add(() => runs.forEach(({ fiber }) => fiber && interrupt(fiber)))
       return new Map<ActorType, Run>()
     })

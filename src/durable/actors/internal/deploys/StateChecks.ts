@@ -3,7 +3,6 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { CodecError } from "../../../../network/codec/bytes.js"
 import { isUnsafe } from "../../../../network/codec/translation/differences.js"
-import * as OldStream from "../../../../old/Stream.js"
 import { textOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import type * as records from "../rows/records.js"
@@ -130,8 +129,8 @@ export class StateChecks {
     const { env: { reads, tasks }, type } = this
     const sampleOf = (tag: string) => contentsOf(reads.patient, type.name, tag, sampleSize)
     return Effect.gen({ self: this }, function*() {
-      const all = yield* OldStream.runCollect(Stream.mapEffect(sampleOf(tagIn(part)), (one) => this.attempt(one)))
-      const unreadable = [...all].filter(({ problem }) => problem !== undefined)
+      const all = yield* Stream.runCollect(Stream.mapEffect(sampleOf(tagIn(part)), (one) => this.attempt(one)))
+      const unreadable = all.filter(({ problem }) => problem !== undefined)
       const misplaced = unreadable.find(({ written }) => hasOtherKeys(type, written, part))
       const first = misplaced ?? unreadable[0]
       if (first === undefined) return

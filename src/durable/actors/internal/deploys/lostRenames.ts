@@ -1,7 +1,6 @@
 /** Finds the lines of `renamed` that a release has dropped too early. A field would get its default, and hide its value. */
 import * as Stream from "effect/Stream"
 import { namesIn } from "../../../../network/codec/translation/edits.js"
-import * as OldStream from "../../../../old/Stream.js"
 import * as records from "../rows/records.js"
 import { part as escaped } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
@@ -18,7 +17,7 @@ import {
   sideOf,
   tagIn
 } from "../schemas/manifests.js"
-import { readable, rowsOf } from "../stores/listings.js"
+import { expand, readable, rowsOf } from "../stores/listings.js"
 import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
 import { haveSameKind } from "./basicKinds.js"
 import { contentsOf, pendingMessages } from "./pending.js"
@@ -99,7 +98,7 @@ export const valuesOf = (
       ({ id, kind, message }) => [message, `The ${kind} ${message.tag} for ${nameOf(type, id)}`]
     )
   }
-  return OldStream.mapConcat(
+  return expand(
     kind === "event" ? rowsOf(store, "events", escaped(type)) : rowsOf(store, "keys"),
     ([, , row]) =>
       readable((): ReadonlyArray<readonly [records.Value, string]> => {

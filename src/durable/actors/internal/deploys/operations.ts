@@ -4,7 +4,6 @@ import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import { isMerge } from "../../../../network/codec/translation/differences.js"
 import { isUndeclared } from "../../../../network/codec/translation/edits.js"
-import * as OldStream from "../../../../old/Stream.js"
 import { nodeOf, sessionOf } from "../../../../protocols/durable-actors/Types.js"
 import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
 import * as Durations from "../../../../time/Durations.js"
@@ -98,7 +97,7 @@ export const waitingMessages = ({ env }: Node): Stream.Stream<WaitingMessage, Ac
           const json = jsonIn(written, "message", message)
           return [{ key: `${kind}/${partition}/${key}`, kind, type: name, id, tag: message.tag, json }]
         })
-    ).pipe(OldStream.mapConcat((found) => found))
+    ).pipe(Stream.flattenIterable)
   }))
 
 export const isWhole = (type: ActorType, format: Format | undefined): boolean =>
@@ -238,7 +237,7 @@ export const migrate = (node: Node, type: ActorType): Stream.Stream<MigrationSta
       })
     )
     return Stream.takeUntil(
-      OldStream.mapConcat(Stream.fromEffectRepeat(next), (all) => all),
+      Stream.fromIterableEffectRepeat(next),
       ({ isFinished }) => isFinished
     )
   })

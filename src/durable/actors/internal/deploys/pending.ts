@@ -4,7 +4,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import * as OldStream from "../../../../old/Stream.js"
 import * as records from "../rows/records.js"
 import { actorKey, generationPrefix } from "../rows/rowKeys.js"
 import { type Client, type Draft, lockRow, notePrefixes, recordRow } from "../rows/transactions.js"
@@ -45,7 +44,7 @@ const contentsIn = ({ id, step, type }: Draft, tag: string): ReadonlyArray<listi
 /** Like `contentsOf` of the listings. */
 export const contentsOf: typeof listings.contentsOf = (store, type, tag, sample) =>
   Stream.concat(
-    OldStream.mapConcat(draftsOf(store), (draft) => draft.type === type ? contentsIn(draft, tag) : []),
+    listings.expand(draftsOf(store), (draft) => draft.type === type ? contentsIn(draft, tag) : []),
     listings.contentsOf(store, type, tag, sample)
   )
 
@@ -73,7 +72,7 @@ const messagesInDraft = ({ step: { rows, sends } }: Draft): ReadonlyArray<Pendin
 
 /** Lists the sends, the jobs and the reminders, and the messages that will become such. */
 export const pendingMessages = (store: ActorStoreService): Stream.Stream<Pending, ActorStoreError> =>
-  OldStream.mapConcat(draftsOf(store), messagesInDraft).pipe(
-    Stream.concat(OldStream.mapConcat(notesOf(store, notePrefixes.Record), messagesInRecord)),
+  listings.expand(draftsOf(store), messagesInDraft).pipe(
+    Stream.concat(listings.expand(notesOf(store, notePrefixes.Record), messagesInRecord)),
     Stream.concat(listings.storedMessages(store))
   )

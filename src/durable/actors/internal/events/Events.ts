@@ -9,7 +9,6 @@ import type { Reminders } from "../reminders/Reminders.js"
 import { withOffset } from "../rows/eventNumbers.js"
 import { eventRow } from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
-import { cached } from "../schemas/manifests.js"
 import type { Draft } from "../step/Draft.js"
 import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
@@ -57,7 +56,7 @@ export class Events implements Feature {
       if (body._tag === "Poll" && !isDeleted(actor.memory.row)) actor.wake()
       const { key, memory, problem } = actor
       if (problem !== undefined) epoch.decline(delivery, actor.refusal, problem)
-      else cached(subscribers, key, () => new Subscribers(epoch, key, memory.row)).poll({ delivery, body })
+      else subscribers.getOrInsertComputed(key, () => new Subscribers(epoch, key, memory.row)).poll({ delivery, body })
     })
   }
 

@@ -1,10 +1,8 @@
 /** The side of a subscriber: it polls the owner of an actor, and decodes the events. */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import type * as Stream from "effect/Stream"
+import * as Stream from "effect/Stream"
 import { bare } from "../../../../network/codec/description/typeNames.js"
-import * as OldStream from "../../../../old/Stream.js"
 import { type OutcomeUnknown, ResultUnreadable } from "../../../../services/consensus/ReplicatedStateMachine.js"
 import * as Durations from "../../../../time/Durations.js"
 import { answerOf, exchange, type Numbered, type Target, tooLarge } from "../calls/calls.js"
@@ -94,10 +92,10 @@ export const events = (
   start: number | undefined,
   skipsUnknown: boolean
 ): Stream.Stream<Numbered<unknown>, EventsLost | Refused> =>
-  OldStream.unfoldChunkEffect(start, (after) =>
+  Stream.paginate(start, (after) =>
     Effect.map(
       nextEvents(target, after, skipsUnknown),
-      ([numbered, last]) => Option.some([Chunk.fromArrayUnsafe(numbered), last] as const)
+      ([numbered, last]) => [numbered, Option.some(last)] as const
     ))
 
 /** Waits while the actor has this revision and no event after this number, for `pollMillis` at most. The actor may sleep. */

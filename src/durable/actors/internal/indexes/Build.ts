@@ -15,7 +15,6 @@ import { type ActorRow, type BuildRow, buildRow } from "../rows/records.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Index } from "../schemas/Index.js"
-import { cached } from "../schemas/manifests.js"
 import { readable } from "../stores/listings.js"
 import {
   anyCompleteSince,
@@ -259,7 +258,7 @@ export class Build {
   /** Like `states`, for the JSON of collections. */
   private rows(): Work {
     const { site, site: { epoch }, type } = this
-    const turns = cached(rowTurns, site.turns, () => Semaphore.makeUnsafe(2))
+    const turns = rowTurns.getOrInsertComputed(site.turns, () => Semaphore.makeUnsafe(2))
     const pass = new Pass(site, type, (text) => this.rowsObstacle ??= text.slice(0, 500))
     return Effect.gen({ self: this }, function*() {
       this.rowsObstacle = undefined

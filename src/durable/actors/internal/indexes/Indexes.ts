@@ -5,7 +5,6 @@ import type { Feature, Host, Partition } from "../Feature.js"
 import { keepsJson } from "../partition/json.js"
 import { entryRow } from "../rows/records.js"
 import { entryKey } from "../rows/rowKeys.js"
-import { cached } from "../schemas/manifests.js"
 import type { Draft, StepPart } from "../step/Draft.js"
 import { Build } from "./Build.js"
 import { type Derived, derivedOf, isSameDerived } from "./derived.js"
@@ -40,7 +39,7 @@ export class Indexes implements Feature {
 
   open({ epoch }: Partition): void {
     for (const [name, { type }] of epoch.env.types) {
-      const turns = cached(this.turns, name, () => Semaphore.makeUnsafe(2))
+      const turns = this.turns.getOrInsertComputed(name, () => Semaphore.makeUnsafe(2))
       new Build({ host: this.host, collections: this.collections, epoch, turns }, type).start()
     }
   }

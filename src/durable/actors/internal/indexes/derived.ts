@@ -5,7 +5,7 @@ import type { ActorRow, BuildRow } from "../rows/records.js"
 import { hashed, part, reminderNames } from "../rows/rowKeys.js"
 import type { ActorType, Format } from "../schemas/ActorType.js"
 import type { Index } from "../schemas/Index.js"
-import { cached, editsPart, isState } from "../schemas/manifests.js"
+import { editsPart, isState } from "../schemas/manifests.js"
 import { portableSourceOf } from "../schemas/sources.js"
 import type { Declared } from "../types.js"
 
@@ -81,7 +81,7 @@ const readingOf = ({ chain, declared }: ActorType, isRead: (part: string) => boo
  * for that pass after a new version, or when it has found a difference.
  */
 export const statesFingerprint = (type: ActorType): string =>
-  cached(ofStates, type, () => `states ${readingOf(type, (part) => part === "state")}`)
+  ofStates.getOrInsertComputed(type, () => `states ${readingOf(type, (part) => part === "state")}`)
 
 const ofStates = new WeakMap<ActorType, string>()
 

@@ -2,13 +2,12 @@
  * A query of an index. It merges the entries of all partitions, and reads the states of their actors from the store. Before
  * the first page and after each one it checks that the index has been complete all the time.
  */
-import * as Chunk from "effect/Chunk"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import type { Range } from "../../../../actor/declare/internal/collections.js"
-import * as OldStream from "../../../../old/Stream.js"
 import { isHost, isUnused } from "../../../../protocols/durable-actors/Imports.js"
 import { nodeOf } from "../../../../protocols/durable-actors/Types.js"
 import { QueryRefused, textOf } from "../errors.js"
@@ -263,10 +262,10 @@ export const find = <K>(
   const index = type.indexes.find((one) => one.name === name)
   if (index === undefined) throw new TypeError(`${type.name} has no index ${JSON.stringify(name)}`)
   const query = new Query(env, type, index, intervalOf(range), partitions)
-  const page = Effect.map(query.next, Option.map((found) => [Chunk.fromArrayUnsafe(found), undefined] as const))
+  const page = Effect.flatMap(query.next, Option.match({ onNone: () => Cause.done(), onSome: Effect.succeed }))
   const begin = Effect.andThen(
     noteOutsideRead(`reads the index ${name} of ${type.name}`),
     query.begin(cursor ?? undefined)
   )
-  return Stream.unwrap(Effect.as(begin, OldStream.unfoldChunkEffect(undefined, () => page)))
+  return Stream.unwrap(Effect.as(begin, Stream.flattenIterable(Stream.fromEffectRepeat(page))))
 }

@@ -7,7 +7,6 @@ import type { Suspects } from "../quarantine/Suspects.js"
 import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
 import type { BacklogSource, Waiting } from "../runtime/backlog.js"
-import { cached } from "../schemas/manifests.js"
 import { isTaskType } from "../schemas/taskNames.js"
 import type { Outbox } from "../step/Outbox.js"
 import { migrateFailures } from "./format4Failures.js"
@@ -155,7 +154,7 @@ export class JobTable implements BacklogSource {
     }
     const name = fullNameOf(job)
     if (name !== undefined) this.names.set(name, job)
-    cached(this.epochs, epoch, () => new Map()).set(key, job)
+    this.epochs.getOrInsertComputed(epoch, () => new Map()).set(key, job)
     this.count(job, 1)
     return job
   }
@@ -164,7 +163,10 @@ export class JobTable implements BacklogSource {
     const { scheduler, tasks, types } = this.env
     const options = types.get(type)?.pool
     return options &&
-      new Slot(cached(this.pools, type, () => new Pool(options.size, scheduler, tasks.now)), options.groupOf(id))
+      new Slot(
+        this.pools.getOrInsertComputed(type, () => new Pool(options.size, scheduler, tasks.now)),
+        options.groupOf(id)
+      )
   }
 
   /** Stores a job in another format. An attempt that runs continues. */

@@ -11,7 +11,6 @@ import { Refused, textOf } from "../errors.js"
 import type { Host } from "../Feature.js"
 import type { Delivery, Epoch } from "../partition/Epoch.js"
 import type * as records from "../rows/records.js"
-import { cached } from "../schemas/manifests.js"
 import { gateAtOwner } from "./callKeys.js"
 import { type Job, subjectOf } from "./Job.js"
 import type { JobRunner } from "./JobRunner.js"
@@ -71,7 +70,10 @@ export class Leases {
         })
       }
       case "Elements":
-        return cached(this.elements, job, () => new LeasedElements(this.host, job, report)).receive(delivery, report)
+        return this.elements.getOrInsertComputed(job, () => new LeasedElements(this.host, job, report)).receive(
+          delivery,
+          report
+        )
       case "Succeeded":
         this.end(job)
         return runner.endings.end(job, { sends: report.sends, delivery })

@@ -5,7 +5,6 @@
  * ones, so a group whose jobs hang leaves room for the others.
  */
 import type { Runnable, Scheduler } from "../runtime/Scheduler.js"
-import { cached } from "../schemas/manifests.js"
 
 /** A job that has given its slot back while it waited goes before new ones, because it already takes memory. */
 type Turn = "returning" | "new"
@@ -64,7 +63,7 @@ export class Pool implements Runnable {
 
   add(slot: Slot, turn: Turn, start: () => void): void {
     const blank = (): Group => ({ running: 0, returning: new Map(), new: new Map() })
-    cached(this.groups, slot.group, blank)[turn].set(slot, start)
+    this.groups.getOrInsertComputed(slot.group, blank)[turn].set(slot, start)
     slot.waitingSince ??= this.now()
     this.scheduler.add(this)
   }

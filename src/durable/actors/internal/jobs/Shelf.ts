@@ -15,7 +15,6 @@ import { PerEpoch } from "../partition/PerEpoch.js"
 import { Trace } from "../rows/layouts.js"
 import * as records from "../rows/records.js"
 import { shelfKey } from "../rows/rowKeys.js"
-import { cached } from "../schemas/manifests.js"
 import { isTaskType } from "../schemas/taskNames.js"
 import type { Identity } from "../step/Origin.js"
 import { usedKeys } from "../step/UsedKeys.js"
@@ -100,7 +99,7 @@ export class Shelf {
     if (!isTaskType(env, job.row.type) || env.tasks.mode.shortcut(job) === undefined) return false
     const offers = this.offers.of(epoch)
     const isPrompted = offers.has(actorKey)
-    cached(offers, actorKey, () => new Set()).add(job)
+    offers.getOrInsertComputed(actorKey, () => new Set()).add(job)
     if (!isPrompted) this.prompt(epoch, actorKey, 0)
     return true
   }

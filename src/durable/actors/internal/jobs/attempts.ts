@@ -2,7 +2,6 @@
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Predicate from "effect/Predicate"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -115,8 +114,8 @@ const originalOf = (type: ActorType, result: object): string | undefined => {
   return tags.find((tag) => readable(() => type.check("message", tag, result, true)).length > 0)
 }
 
-/** The tags of an Option, an Either and an Exit. */
-const outcomeTags: ReadonlyArray<unknown> = ["Some", "None", "Right", "Left", "Success", "Failure"]
+/** The tags of an Option, a Result and an Exit. */
+const outcomeTags: ReadonlyArray<unknown> = ["Some", "None", "Success", "Failure"]
 
 /** Returns the mistake in a value that was meant as the result of a job, but is no message. An incidental value has none. */
 const mistakeIn = (type: ActorType, result: object): string | undefined => {
@@ -127,8 +126,8 @@ const mistakeIn = (type: ActorType, result: object): string | undefined => {
       : undefined
   }
   if (isStream(result)) return "it is a Stream inside an Effect, which does not run. Use `Stream.unwrap`"
-  // on Effect 3 a fiber is an Effect too, and so is an error
-  if (Effect.isEffect(result) && !Fiber.isFiber(result) && !(result instanceof Error)) {
+  // an error is an Effect too
+  if (Effect.isEffect(result) && !(result instanceof Error)) {
     return "it is an Effect inside an Effect, which does not run. Use `yield*` or `Effect.flatMap`"
   }
   if (Predicate.isPromiseLike(result)) return "it is a Promise, which nothing awaits. Use `Effect.tryPromise`"
@@ -140,9 +139,7 @@ const mistakeIn = (type: ActorType, result: object): string | undefined => {
 /** Begins the failure of a job that has such a mistake. Only the text of a failure reaches another host. */
 export const noMessage = "the job has succeeded, but its result is no message: "
 
-/** On Effect 3 each Effect is also a Stream. */
-export const isStream = (value: unknown): value is Stream.Stream<Tagged, unknown> =>
-  !Effect.isEffect(value) && Predicate.hasProperty(value, Stream.TypeId)
+const isStream = (value: unknown): value is Stream.Stream<Tagged, unknown> => Stream.isStream(value)
 
 const elementOf = ({ epoch }: Attempted, type: ActorType, element: Tagged): Effect.Effect<records.Value, Hopeless> => {
   if (!Predicate.hasProperty(element, "_tag")) {

@@ -6,7 +6,6 @@
  */
 import type { RowLocks } from "../partition/RowLocks.js"
 import * as records from "../rows/records.js"
-import { cached } from "../schemas/manifests.js"
 import { outdatedDetail, unrepeatedDetail } from "../step/Repetitions.js"
 
 type Counts = records.CallCounts
@@ -72,7 +71,7 @@ export class SharedCounts {
   constructor(private readonly locks: RowLocks) {}
 
   join(name: string): Share {
-    const entry = cached(this.entries, name, (): Entry => (
+    const entry = this.entries.getOrInsertComputed(name, (): Entry => (
       { counts: noCounts, second: undefined, users: 0, release: undefined, waiting: [] }
     ))
     const isFirst = entry.users++ === 0

@@ -11,7 +11,6 @@ import { jobNotePrefix } from "../rows/jobNotes.js"
 import { senderIn, workIn } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { isCountsKey, ordered, prefixOfReminder, shelfKey } from "../rows/rowKeys.js"
-import { cached } from "../schemas/manifests.js"
 import { jobKeyLifetimeMillis, maxKeptLifetime } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
 
@@ -119,7 +118,7 @@ export class Retention {
         Object.assign(one, { count: 0, wasGrowing: one.isGrowing, isGrowing: false })
       }
     }
-    const known = cached(this.jobs, job, () => ({ count: 0, isGrowing: false, wasGrowing: false }))
+    const known = this.jobs.getOrInsertComputed(job, () => ({ count: 0, isGrowing: false, wasGrowing: false }))
     return ++known.count <= maxKeysOfEndlessJob || !(known.isGrowing || known.wasGrowing)
   }
 }

@@ -6,7 +6,6 @@ import type { Environment } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
 import type { BacklogSource, WorkKind } from "../runtime/backlog.js"
 import { secondsOf } from "../runtime/Waits.js"
-import { cached } from "../schemas/manifests.js"
 import { type Ages, BacklogAges } from "./BacklogAges.js"
 
 const surveyMillis = 5_000
@@ -102,7 +101,7 @@ export class Backlogs implements Feature {
     this.stepsAtSurvey = counters.steps
     this.nextWarning = Infinity
     for (const [key, sum] of sums) {
-      this.follow(cached(this.episodes, key, () => ({ hasWarned: false, countsFrom: -Infinity })), sum, now)
+      this.follow(this.episodes.getOrInsertComputed(key, () => ({ hasWarned: false, countsFrom: -Infinity })), sum, now)
     }
 
     const backlogs = Array.from(
@@ -114,7 +113,7 @@ export class Backlogs implements Feature {
         oldestSeconds: (now - since) / 1_000
       })
     ).sort((a, b) => b.oldestSeconds - a.oldestSeconds)
-    // on Effect 4 only a fiber knows the registry of the metrics
+    // only a fiber knows the registry of the metrics
     if (hadBacklogs || backlogs.length > 0) tasks.run(Effect.sync(() => this.export(backlogs)))
     return backlogs
   }
@@ -128,15 +127,11 @@ export class Backlogs implements Feature {
         const key = `${kind} ${name}`
         const since = epoch === undefined ? seen : this.ages.beginningOf(epoch, key, seen)
         if (epoch !== undefined) {
-          const own = cached(ages, epoch, () => new Map<string, number>())
+          const own = ages.getOrInsertComputed(epoch, () => new Map<string, number>())
           own.set(key, Math.min(own.get(key) ?? since, since))
         }
 
-        const sum = cached(
-          sums,
-          key,
-          () => ({ kind, name, waiting: 0, since, unintendedSince: Infinity })
-        )
+        const sum = sums.getOrInsertComputed(key, () => ({ kind, name, waiting: 0, since, unintendedSince: Infinity }))
         sum.waiting += count
         sum.since = Math.min(sum.since, since)
         if (!isIntended) sum.unintendedSince = Math.min(sum.unintendedSince, since)

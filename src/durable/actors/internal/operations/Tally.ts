@@ -7,12 +7,10 @@ import type * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import type { CauseGroup } from "../../../../cluster/contract/actors/data.js"
 import { maxReleases } from "../../../../cluster/contract/actors/groups.js"
-import * as OldStream from "../../../../old/Stream.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import { textOf } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Epoch, Row } from "../partition/Epoch.js"
-import { cached } from "../schemas/manifests.js"
 
 type Cause = Pick<CauseGroup, "cause" | "name" | "status" | "tag" | "task" | "trouble"> & { readonly id: string }
 
@@ -51,7 +49,12 @@ const groupsOf = (members: Iterable<Member>): ReadonlyArray<CauseGroup> => {
   const groups = new Map<string, { count: number; first: number; latest: Member; releases: Set<string> }>()
   for (const member of members) {
     const { of, release, time } = member
-    const group = cached(groups, of.id, () => ({ count: 0, first: time, latest: member, releases: new Set<string>() }))
+    const group = groups.getOrInsertComputed(of.id, () => ({
+      count: 0,
+      first: time,
+      latest: member,
+      releases: new Set<string>()
+    }))
     group.count++
     group.first = Math.min(group.first, time)
     if (time > group.latest.time) group.latest = member
@@ -128,7 +131,7 @@ export class Tally {
       if (!epoch.isOpen) return
       const all = source.scan(epoch.env, epoch.partition, this.limitOf("declared") + 1)
       const wanted = Stream.takeWhile(all, () => epoch.isOpen && !this.isCut.troubled)
-      yield* OldStream.runForEachChunk(wanted, (rows) =>
+      yield* Stream.runForEachArray(wanted, (rows) =>
         Effect.sync(() => {
           for (const [key, member] of rows) if (this.written?.has(key) === false) this.set(key, member)
         }))

@@ -14,7 +14,6 @@ import { type TroublesNote, troublesRow } from "../rows/records.js"
 import { actorKey, identityOfReminder } from "../rows/rowKeys.js"
 import { topics } from "../rows/topics.js"
 import { backoffAfter } from "../runtime/backoff.js"
-import { cached } from "../schemas/manifests.js"
 import type { Result } from "../step/Result.js"
 import { readable } from "../stores/listings.js"
 import { listLength } from "./values.js"
@@ -72,7 +71,7 @@ export class TroubleNotes implements Feature {
     if (note === undefined) return
     const until = epoch.env.tasks.now() + patienceMillis
     for (const one of note.actors) {
-      cached(book.inherited, actorKey(one.type, one.id), () => new Map()).set(one.topic, { ...one, until })
+      book.inherited.getOrInsertComputed(actorKey(one.type, one.id), () => new Map()).set(one.topic, { ...one, until })
     }
     this.sends.inherit(epoch, note.sends)
     epoch.onWrites = (writes) => this.follow(epoch, writes)

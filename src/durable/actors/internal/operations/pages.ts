@@ -4,7 +4,6 @@ import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import type { ActorPage, DeadLetterPage, RowPage } from "../../../../cluster/contract/actors/data.js"
 import { dateIn } from "../../../../network/codec/values/json.js"
-import * as OldStream from "../../../../old/Stream.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import { orderOf } from "../calls/inspection.js"
 import { textOf } from "../errors.js"
@@ -150,13 +149,11 @@ export const find = (env: Environment, query: Paging & Bounds & { readonly type:
         }),
       catch: (error) => invalid(textOf(error))
     })
-    const found = [
-      ...yield* OldStream.runCollect(Stream.mapEffect(results, ({ cursor, id, state }) => {
-        const value = type.write("state", "", state)
-        const shown = value.bytes.length > maxListedBytes ? Effect.succeed(null) : shownJson(type, "state", value)
-        return Effect.map(shown, (json) => ({ cursor, item: { id, state: json } }))
-      }))
-    ]
+    const found = yield* Stream.runCollect(Stream.mapEffect(results, ({ cursor, id, state }) => {
+      const value = type.write("state", "", state)
+      const shown = value.bytes.length > maxListedBytes ? Effect.succeed(null) : shownJson(type, "state", value)
+      return Effect.map(shown, (json) => ({ cursor, item: { id, state: json } }))
+    }))
     const items = found.slice(0, limit).map(({ item }) => item)
     return { items, cursor: found.length > limit ? found[limit - 1]!.cursor : null } satisfies ActorPage
   })

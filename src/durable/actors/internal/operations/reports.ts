@@ -6,7 +6,6 @@ import type { Host, Partition, Trouble } from "../Feature.js"
 import type { JobRunner } from "../jobs/JobRunner.js"
 import { actorKey } from "../rows/rowKeys.js"
 import { topics } from "../rows/topics.js"
-import { cached } from "../schemas/manifests.js"
 import { isTaskType } from "../schemas/taskNames.js"
 import { openTransactionsOf } from "../transactions/reports.js"
 import type { Transactions } from "../transactions/Transactions.js"
@@ -111,7 +110,9 @@ export const troubledOf = (
     for (const feature of host.features) {
       for (const one of feature.troubles?.(partition) ?? []) {
         const key = actorKey(one.type, one.id)
-        if (one.isRunning === true || !partition.epoch.pauses.has(key)) cached(byActor, key, () => []).push(one)
+        if (one.isRunning === true || !partition.epoch.pauses.has(key)) {
+          byActor.getOrInsertComputed(key, () => []).push(one)
+        }
       }
     }
     troubleNotes.complete(partition, byActor)

@@ -1,11 +1,10 @@
 /** The tallies of all partitions of a host, and their part of its report. */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Semaphore from "effect/Semaphore"
+import * as Stream from "effect/Stream"
 import type { HostReport } from "../../../../cluster/contract/actors/data.js"
 import { firstGroups, joinGroups } from "../../../../cluster/contract/actors/groups.js"
-import * as OldStream from "../../../../old/Stream.js"
 import type { Environment, Listed } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { storedTaskOf } from "../schemas/taskNames.js"
@@ -37,7 +36,7 @@ const deadLetters: Source = {
   isMostlyHealthy: false,
   read: (env, key, value) => Effect.suspend(() => memberOf(env, key, value)),
   scan: (env, partition) =>
-    OldStream.paginateChunkEffect("", (after) =>
+    Stream.paginate("", (after) =>
       Effect.gen(function*() {
         const { store, tasks } = env
         yield* after === "" ? store.coordinate([], []) : tasks.nextTurn
@@ -47,7 +46,7 @@ const deadLetters: Source = {
           rows,
           ([key, value]) => Effect.map(memberOf(env, key, value), (member) => [key, member] as const)
         )
-        return [Chunk.fromArrayUnsafe(members), hasMore ? Option.some(rows.at(-1)![0]) : Option.none()] as const
+        return [members, hasMore ? Option.some(rows.at(-1)![0]) : Option.none()] as const
       }))
 }
 

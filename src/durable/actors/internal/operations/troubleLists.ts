@@ -7,7 +7,6 @@ import { joinTasks } from "../../../../cluster/contract/actors/groups.js"
 import type { Trouble } from "../Feature.js"
 import { topics } from "../rows/topics.js"
 import { nameOf } from "../runtime/Waits.js"
-import { cached } from "../schemas/manifests.js"
 import { causeOf } from "./causes.js"
 
 export interface TroubledActor {
@@ -82,7 +81,7 @@ const newClassifier = (): Classify => {
   const known = new Map<string, Cause>()
   return ({ id, reason, type }) => {
     const unnamed = reason.replace(taskTitle, "the task").replaceAll(nameOf(type, id), "the actor")
-    return cached(known, unnamed, () => {
+    return known.getOrInsertComputed(unnamed, () => {
       const [head = "", ...error] = unnamed.split(": ")
       const event = causeOf(head.replace(/ (once|\d+ times)\b/, ""))
       return { event, text: `${event}: ${causeOf(error.join(": "))}` }

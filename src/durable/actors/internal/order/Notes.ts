@@ -4,7 +4,6 @@ import { type Epoch, removal, type Row } from "../partition/Epoch.js"
 import { keyOfNote, orderPrefix } from "../rows/orderNotes.js"
 import { type OrderNote, orderRow } from "../rows/records.js"
 import { timeOf } from "../rows/rowKeys.js"
-import { cached } from "../schemas/manifests.js"
 import { readable } from "../stores/listings.js"
 
 /** A further dead letter gets no note. The notes of retried dead letters count, but only the outbox limits them. */
@@ -76,7 +75,10 @@ export class Notes {
     const { origin, receiver, sender } = note
     this.delete(origin)
     this.byOrigin.set(origin, note)
-    cached(cached(this.byReceiver, receiver, () => new Map()), sender, () => new Map()).set(origin, note)
+    this.byReceiver.getOrInsertComputed(receiver, () => new Map()).getOrInsertComputed(sender, () => new Map()).set(
+      origin,
+      note
+    )
     if (note.isRetried) this.retried.add(note)
   }
 

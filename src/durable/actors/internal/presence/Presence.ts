@@ -7,7 +7,6 @@
 import type { Feature, Host, Partition, RequestHandlers } from "../Feature.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { actorKey } from "../rows/rowKeys.js"
-import { cached } from "../schemas/manifests.js"
 import { type Budget, Roster } from "./Roster.js"
 
 /** For all actors of a node. Each group counts, so this also bounds the number of rosters. */
@@ -23,7 +22,7 @@ export class Presence implements Feature {
       if (epoch.status !== "serving") return
       const key = actorKey(body.type, body.id)
       const rosters = this.rosters.get(epoch)!
-      const roster = cached(rosters, key, () => new Roster(epoch, key, this.budget))
+      const roster = rosters.getOrInsertComputed(key, () => new Roster(epoch, key, this.budget))
       roster.poll(delivery, body)
       if (roster.isEmpty) rosters.delete(key)
     }

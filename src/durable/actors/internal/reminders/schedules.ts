@@ -43,8 +43,8 @@ export const scheduleOf = (given: When, now: number): readonly [due: number, rep
 /** Returns a Cron in the form in which a reminder stores it. */
 export const fieldsOf = (cron: Cron.Cron): Fields => {
   const { days, hours, minutes, months, seconds, tz, weekdays } = cron
-  // only Effect 4 has this option, and a stored reminder has no place for it
-  if ("onDstOverlap" in cron && cron.onDstOverlap !== "earlier") {
+  // a stored reminder has no place for this option
+  if (cron.onDstOverlap !== "earlier") {
     throw new RangeError("the Cron of a reminder must have the default of onDstOverlap")
   }
   return {
@@ -56,6 +56,6 @@ export const fieldsOf = (cron: Cron.Cron): Fields => {
     days: [...days],
     months: [...months],
     weekdays: [...weekdays],
-    and: Reflect.get(cron, "and") === true // not every version of Effect has it
+    and: Reflect.get(cron, "and") === true // the type of a Cron hides it
   }
 }

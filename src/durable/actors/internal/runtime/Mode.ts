@@ -2,7 +2,7 @@
  * What differs between production, a test on a TestClock and a model check. Features call this interface, and never ask where
  * they run. `docs/testing/actor-tests.md` lists the differences for users, so change that page with this file.
  *
- * Waits that also end when a TestClock stands still are in `edition/time/Standstill.ts`, because plain actors have them too.
+ * Waits that also end when a TestClock stands still are in `time/Standstill.ts`, because plain actors have them too.
  */
 import * as Effect from "effect/Effect"
 import { constUndefined, identity } from "effect/Function"

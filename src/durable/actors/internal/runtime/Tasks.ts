@@ -7,7 +7,6 @@ import { type AnyFiber, forkerOf, interruptAll, type References } from "../../..
 import { safe, safeLines } from "../../../../core/internal/safeText.js"
 import * as AsyncContext from "../../../../fibers/AsyncContext.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
-import * as OldExit from "../../../../old/Exit.js"
 import * as Durations from "../../../../time/Durations.js"
 import * as Standstill from "../../../../time/Standstill.js"
 import { textOf } from "../errors.js"
@@ -48,11 +47,11 @@ export class Tasks {
   /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */
   run<A, E>(effect: Effect.Effect<A, E>, onExit?: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
     if (this.isStopped) return undefined
-    const fiber = this.fork(Effect.exit(effect)) // Effect logs the failure of a fiber
+    const fiber = this.fork(effect)
     if (fiber.pollUnsafe() === undefined) this.fibers.add(fiber)
     fiber.addObserver((exit) => {
       this.fibers.delete(fiber)
-      if (!this.isStopped) this.guard(() => onExit?.(OldExit.flatten(exit)))
+      if (!this.isStopped) this.guard(() => onExit?.(exit))
     })
     return fiber
   }

@@ -36,7 +36,6 @@ import { editsInForce, type Spent } from "./history.js"
 import { Index } from "./Index.js"
 import {
   ageOf,
-  cached,
   type Chain,
   editsPart,
   findingsBetween,
@@ -300,8 +299,7 @@ export class ActorType {
 
   /** True if the rows that another release has written lack a field whose default is another one each time. */
   fillsVaryingDefault(collection: string, { manifest }: Format): boolean {
-    return cached(
-      cached(this.varyingDefaults, manifest, () => new Map()),
+    return this.varyingDefaults.getOrInsertComputed(manifest, () => new Map()).getOrInsertComputed(
       collection,
       () =>
         findingsBetween(manifest, this.manifest, partOf("collection", collection)).some(({ before }) =>
@@ -490,21 +488,24 @@ export class ActorType {
   private translation(kind: Kind, tag: string, format: Format): Translation {
     const { manifest } = format
     const part = partOf(kind, tag)
-    return cached(cached(this.translations, manifest, () => new Map()), part, (): Translation => {
-      const [codec, own, written] = [this.codec(kind, tag), this.side(kind, tag, format), sideOf(manifest, part)]
-      if (written === undefined) throw new TypeError(`the writer of the value has no ${part}`)
-      if (isSameSide(written, own)) return { findings: [], codec }
-      const isMigrated = kind === "collection" && manifest.version < this.manifest.version
-      const relation = relateSides(written, own, { lossless: kind === "message" || isMigrated })
-      const run = runOf(relation)
-      const findings = findingsOf(relation)
-      const refusal = findingsOf(relation, true).filter(({ change }) => change === "refused")
-        .map((one) => adviceOn(one, findings, prefixOf(part))).join(" ")
-      const decode: Codec.Codec<unknown>["decode"] = (reader) => {
-        if (refusal !== "") throw new TypeError(refusal)
-        return run === undefined ? codec.decode(reader) : translatedBy(run, codec, reader)
+    return this.translations.getOrInsertComputed(manifest, () => new Map()).getOrInsertComputed(
+      part,
+      (): Translation => {
+        const [codec, own, written] = [this.codec(kind, tag), this.side(kind, tag, format), sideOf(manifest, part)]
+        if (written === undefined) throw new TypeError(`the writer of the value has no ${part}`)
+        if (isSameSide(written, own)) return { findings: [], codec }
+        const isMigrated = kind === "collection" && manifest.version < this.manifest.version
+        const relation = relateSides(written, own, { lossless: kind === "message" || isMigrated })
+        const run = runOf(relation)
+        const findings = findingsOf(relation)
+        const refusal = findingsOf(relation, true).filter(({ change }) => change === "refused")
+          .map((one) => adviceOn(one, findings, prefixOf(part))).join(" ")
+        const decode: Codec.Codec<unknown>["decode"] = (reader) => {
+          if (refusal !== "") throw new TypeError(refusal)
+          return run === undefined ? codec.decode(reader) : translatedBy(run, codec, reader)
+        }
+        return { findings, codec: { encode: codec.encode, decode } }
       }
-      return { findings, codec: { encode: codec.encode, decode } }
-    })
+    )
   }
 }

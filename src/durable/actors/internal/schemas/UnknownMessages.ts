@@ -6,7 +6,7 @@ import type { Tasks } from "../runtime/Tasks.js"
 import type { Settings } from "../settings.js"
 import { ActorType } from "./ActorType.js"
 import type { Formats } from "./Formats.js"
-import { cached, hasRemoved } from "./manifests.js"
+import { hasRemoved } from "./manifests.js"
 import type { Releases } from "./Releases.js"
 
 interface Dependencies {
@@ -28,8 +28,7 @@ export class UnknownMessages {
   /** Returns a type of this node, or one without messages in the place of a type that it lacks. That handles none, so none can overtake. */
   typeOf(name: string): ActorType {
     return this.env.types.get(name)?.type ??
-      cached(
-        this.standIns,
+      this.standIns.getOrInsertComputed(
         name,
         () => new ActorType({ name, messages: [], state: Schema.Void, initial: () => {}, order: "relaxed" })
       )
@@ -47,7 +46,7 @@ export class UnknownMessages {
     if (!isReused && (hasRemoved(type.manifest, message.tag) || isSuperseded)) return true
     if (this.changes !== releases.changes) this.since.clear()
     this.changes = releases.changes
-    const since = cached(this.since, `${message.format} ${message.tag}`, tasks.now)
+    const since = this.since.getOrInsertComputed(`${message.format} ${message.tag}`, tasks.now)
     if (tasks.now() - since >= settings.deadLetterUnknownAfter) return true
     tasks.warn(
       `unknown ${type.name} ${message.tag}`,

@@ -74,7 +74,7 @@ export const cached = <K, A>(
 const sides = new WeakMap<Manifest, Map<string, EditedSide | undefined>>()
 
 export const sideOf = (manifest: Manifest, part: string): EditedSide | undefined =>
-  cached(cached(sides, manifest, () => new Map()), part, () => {
+  sides.getOrInsertComputed(manifest, () => new Map()).getOrInsertComputed(part, () => {
     const text = textOf(manifest, part)
     return text === undefined ? undefined : {
       ...Result.getOrThrowWith(
@@ -114,10 +114,11 @@ const relations = new WeakMap<Manifest, WeakMap<Manifest, Map<string, Relation |
 
 /** A message never loses a part. Returns undefined if a release lacks the Schema. */
 const relationOf = (written: Manifest, reader: Manifest, part: string): Relation | undefined =>
-  cached(cached(cached(relations, written, () => new WeakMap()), reader, () => new Map()), part, () => {
-    const [from, to] = [sideOf(written, part), sideOf(reader, part)]
-    return from && to && relateSides(from, to, { isDry: true, lossless: part.startsWith("message") })
-  })
+  relations.getOrInsertComputed(written, () => new WeakMap()).getOrInsertComputed(reader, () => new Map())
+    .getOrInsertComputed(part, () => {
+      const [from, to] = [sideOf(written, part), sideOf(reader, part)]
+      return from && to && relateSides(from, to, { isDry: true, lossless: part.startsWith("message") })
+    })
 
 /** The paths within a row begin with the name of its collection. */
 export const findingsBetween = (written: Manifest, reader: Manifest, part: string): ReadonlyArray<Finding> => {

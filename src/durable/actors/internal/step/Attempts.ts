@@ -16,7 +16,7 @@ import { numberAt } from "../rows/eventNumbers.js"
 import * as records from "../rows/records.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Code, Handlers } from "../types.js"
-import { type Detached, detached } from "./asyncContext.js"
+import { runOwned } from "./asyncContext.js"
 import { onClockRead, readsDate } from "./clockReads.js"
 import { commit, commitAtOnce, endHandling, type Handled, load, open, type Stepper } from "./commit.js"
 import type { Draft } from "./Draft.js"
@@ -63,7 +63,6 @@ export class Attempts {
     const trace = actor.epoch.env.settings.tracing ? input.trace : undefined
     const draft = open(actor, input)
     let result: unknown
-    let around: Detached | undefined
     draft.recording = recording
     try {
       this.handlers ??= typeof code.handlers === "function" ? code.handlers(selfOf(actor, this)) : code.handlers
@@ -72,19 +71,19 @@ export class Attempts {
       if (input.call?.body.isView === true) draft.readsTime = readsDate(handler)
       input.begin(draft, message)
       this.draft = draft
-      // an owner makes Node.js track all promises, and the steps of a workflow's execution run no code of the application
+      // the steps of a workflow's execution run no code of the application
       const needsOwner = typeof code.handlers === "function" &&
         actor.epoch.env.types.get(actor.type.name)?.pool === undefined
-      if (needsOwner) around = detached(draft.owner = {})
+      if (needsOwner) draft.owner = {}
       if (trace !== undefined) result = this.traced(draft, trace, message, handler)
-      else if (around === undefined) result = handler(state.value, message)
-      else result = around(() => handler(state.value, message))
+      else if (draft.owner === undefined) result = handler(state.value, message)
+      else result = runOwned(draft.owner, () => handler(state.value, message))
       result = lifted(result)
     } catch (error) {
       return this.undo(crashed(error))
     }
     if (result instanceof Answered || !Effect.isEffect(result)) return this.finish(input, message._tag, result)
-    const effect = this.provide(draft, result as Effect.Effect<unknown, unknown>, around)
+    const effect = this.provide(draft, result as Effect.Effect<unknown, unknown>)
     return { _tag: "Running", isHandler: true, effect, end: (exit) => this.end(input, message._tag, exit) }
   }
 
@@ -110,11 +109,7 @@ export class Attempts {
   }
 
   /** Gives the Effect of a handler its Scope, its log annotations, and the context from which its calls get their keys. */
-  private provide(
-    draft: Draft,
-    handler: Effect.Effect<unknown, unknown>,
-    around = detached()
-  ): Effect.Effect<unknown, unknown> {
+  private provide(draft: Draft, handler: Effect.Effect<unknown, unknown>): Effect.Effect<unknown, unknown> {
     const { epoch, id, key, type, waiters } = this.actor
     const scope = (this.resources ??= new Resources(epoch.env.tasks, nameOf(type.name, id))).open()
     let identity: Identity | undefined
@@ -127,10 +122,9 @@ export class Attempts {
     })
     if (draft.input.call?.body.isView === true) draft.waits = new ViewWaits()
     const watched = draft.waits?.watch(onClockRead(handler, () => draft.readsTime = true))
-    return surrounded(origin.enter(watched ?? handler), {
+    return surrounded(origin.enter(watched ?? handler, draft.owner), {
       services: [[CurrentOrigin, origin], [StartedIn, origin], [Scope.Scope, scope]],
       annotate: this.annotate ??= annotating(labelsOf(type.name, id)),
-      around,
       gate: this.gate
     })
   }

@@ -12,7 +12,6 @@ import { Refused } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import type { FirstCallee } from "../rows/callRecords.js"
 import { countsKey, partitionOf } from "../rows/rowKeys.js"
-import { cached } from "../schemas/manifests.js"
 import { isTaskType } from "../schemas/taskNames.js"
 import type { Callee } from "./Callee.js"
 import { type CountedCall, newActorDetail } from "./Repetitions.js"
@@ -59,7 +58,7 @@ export class FirstCallees {
     const entry = entryOf(callee)
     this.uncalled.get(idOf(entry))?.latch.openUnsafe()
     this.uncalled.delete(idOf(entry))
-    return cached(this.own, entry.kind, () => entry)
+    return this.own.getOrInsertComputed(entry.kind, () => entry)
   }
 
   /** Makes a call with `exchange`, which gets the reason why it must have no effect. A concurrent one waits for the repetitions. */

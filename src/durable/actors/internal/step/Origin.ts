@@ -21,7 +21,7 @@ import { originOfCall } from "../rows/origins.js"
 import type { Key, Outcome, Value, Work } from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { cached } from "../schemas/manifests.js"
+import { ownFiber } from "./asyncContext.js"
 import type { Callee } from "./Callee.js"
 import { FirstCallees, type Stored } from "./FirstCallees.js"
 import { earlierSteps } from "./gate.js"
@@ -192,7 +192,10 @@ const isRetried = ({ content, rounds = [], series }: DerivedKey): boolean =>
 const noteEffect = ({ content, rounds = [], series }: DerivedKey): void => {
   for (const { loop, outer, repetitions } of rounds) {
     if (outer === undefined) continue
-    const effects = cached(series.effects ??= new WeakMap(), loop, () => new Map<string | undefined, number>())
+    const effects = (series.effects ??= new WeakMap()).getOrInsertComputed(
+      loop,
+      () => new Map<string | undefined, number>()
+    )
     if (effects.size < maxContents && !effects.has(content)) effects.set(content, repetitions)
   }
 }
@@ -284,9 +287,10 @@ export class Origin {
   }
 
   /** Notes the fiber of the handler itself. */
-  enter<A, E, R>(handler: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+  enter<A, E, R>(handler: Effect.Effect<A, E, R>, owner?: object): Effect.Effect<A, E, R> {
     return withFiber((fiber) => {
       this.fiber = fiber
+      if (owner !== undefined) ownFiber(owner)
       return handler
     })
   }
@@ -367,7 +371,7 @@ export class Origin {
     if (index >= 0) return this.unanswered.splice(index, 1)[0]!
     this.usedKeys++
     const blank = (): Series => ({ count: 0, highest: 0, round: 0 })
-    const series = cached(this.series ??= new Map(), `${callee.key}/${message.tag}`, blank)
+    const series = (this.series ??= new Map()).getOrInsertComputed(`${callee.key}/${message.tag}`, blank)
     const unused = hasOwnKey ? undefined : this.takeUnused(series, content, message)
     if (unused !== undefined) return unused
     const { name, stable } = this.identity()
@@ -471,7 +475,7 @@ export class Origin {
     // in "on, off, on" the third call is no repetition, and needs the same position whether or not the first has changed anything
     key.validUpTo = key.isByContent || _tag === "Failure" ? Infinity : series.highest
     const unused = series.unused ??= new Map<string, Array<DerivedKey>>()
-    const keys = cached(unused, content ?? nameOfBytes(message), (): Array<DerivedKey> => [])
+    const keys = unused.getOrInsertComputed(content ?? nameOfBytes(message), (): Array<DerivedKey> => [])
     keys.splice(keys.findLastIndex(({ number }) => number < key.number) + 1, 0, key)
     if (unused.size > maxUnused) unused.delete(unused.keys().next().value!)
   }

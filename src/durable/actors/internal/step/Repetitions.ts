@@ -14,7 +14,6 @@ import type { Environment } from "../partition/Environment.js"
 import type { CallProgress, Outcome } from "../rows/records.js"
 import { addressOf, countsKey } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
-import { cached } from "../schemas/manifests.js"
 import type { Callee } from "./Callee.js"
 
 const earlierAttempt = "an earlier attempt of the caller has"
@@ -143,7 +142,7 @@ export class Repetitions {
   ): Effect.Effect<A, E> {
     const { callee: { key, partition, subject = "" }, failures, isCounted, needsAnswer, tag } = call
     const work = call.work + subject
-    const calls = cached(this.classes, `${key}/${work}/${tag}`, (): Calls => (
+    const calls = this.classes.getOrInsertComputed(`${key}/${work}/${tag}`, (): Calls => (
       {
         actorKey: key,
         row: countsKey(key, work),
@@ -179,7 +178,11 @@ export class Repetitions {
     if (outcome === undefined) calls.unknown++
     if (outcome !== undefined && outcome._tag !== "Crashed" && outcome.isKeyUnused !== true) calls.known++
     if (outcome?.callsFromHere !== undefined) {
-      const progress = cached(this.progress, calls.row, () => ({ actorKey: calls.actorKey, repeated: 0, due: 0 }))
+      const progress = this.progress.getOrInsertComputed(calls.row, () => ({
+        actorKey: calls.actorKey,
+        repeated: 0,
+        due: 0
+      }))
       progress.repeated++
       progress.due = Math.max(progress.due, outcome.callsFromHere)
     }

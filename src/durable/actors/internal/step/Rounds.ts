@@ -28,7 +28,7 @@ export interface Round {
 const maxErrors = 8
 
 /** The tags of what `Effect.exit`, `Effect.option` and the like make of a failure. */
-const failureTags = new Set<unknown>(["Failure", "Left", "None"])
+const failureTags = new Set<unknown>(["Failure", "None"])
 
 /** Provide this service to a job or a body. The first round of a loop then differs from the code around it. */
 export const outsideOfLoops = [betweenTries[0], { ...betweenTries[1] }] as const

@@ -5,22 +5,15 @@
 import { AsyncLocalStorage, executionAsyncResource } from "node:async_hooks"
 import * as AsyncContext from "../../../../fibers/AsyncContext.js"
 
-/** Its first use makes Node.js track all promises of the process, so only the steps of handlers with `self` have an owner. */
+/** Only the steps of handlers with `self` have an owner. */
 const owners = new AsyncLocalStorage<object>()
 
-/** Returns a new context. It has no value of any `AsyncLocalStorage`, except for its owner. */
-const contextOf = (owner: object | undefined): AsyncContext.AsyncContext =>
-  owner === undefined
-    ? AsyncContext.empty()
-    : AsyncContext.empty().runInAsyncScope(() => owners.run(owner, AsyncContext.current))
+/** Calls a function in a new context. It has no value of any `AsyncLocalStorage`, except for its owner. */
+export const runOwned = <A>(owner: object, f: () => A): A =>
+  AsyncContext.empty().runInAsyncScope(() => owners.run(owner, f))
 
-export type Detached = <A>(f: () => A) => A
-
-/** Returns how to call functions in one new context. A fiber needs it for each operation, or it continues in that of whoever resumes it. */
-export const detached = (owner?: object): Detached => {
-  const context = contextOf(owner)
-  return (f) => context.runInAsyncScope(f)
-}
+/** Gives the running fiber an owner. A node starts each fiber in a new context, and Effect continues it in that one. */
+export const ownFiber = (owner: object): void => owners.enterWith(owner)
 
 /** Returns the owner of the running code. A socket serves many steps, so its callbacks have none. */
 export const currentOwner = (): object | undefined => {

@@ -1,10 +1,8 @@
 /** Reads whole tables in pages. A listing sees each step that was answered before it began. */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
-import * as OldStream from "../../../../old/Stream.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import * as records from "../rows/records.js"
 import { endOf, generationPrefix, middleOfReminder, part, prefixOfReminder } from "../rows/rowKeys.js"
@@ -43,7 +41,7 @@ export const rowsOf = (
     before,
     left
   })
-  const pages = OldStream.paginateChunkEffect(
+  const pages = Stream.paginate(
     from(0, start),
     ({ after, before, left, partition }) =>
       Effect.gen(function*() {
@@ -64,14 +62,15 @@ export const rowsOf = (
           )
           : from(partition + 1, start)
         const all = first === undefined ? rows : [[partition, start, first] as const, ...rows]
-        return [
-          Chunk.fromArrayUnsafe(all),
-          next.partition < store.partitions ? Option.some(next) : Option.none()
-        ] as const
+        return [all, next.partition < store.partitions ? Option.some(next) : Option.none()] as const
       })
   )
   return Stream.unwrap(Effect.as(store.coordinate([], []), pages))
 }
+
+/** Replaces each value by any number of others. Unlike `Stream.flatMap`, it keeps the values of a page in one batch. */
+export const expand = <A, E, B>(stream: Stream.Stream<A, E>, f: (value: A) => ReadonlyArray<B>): Stream.Stream<B, E> =>
+  Stream.flattenIterable(Stream.map(Stream.chunks(stream), (values) => values.flatMap((value) => f(value))))
 
 /** A row that cannot be decoded belongs to no release of the user. Its owner reports it. */
 export const readable = <A>(decode: () => A | undefined): ReadonlyArray<A> => {
@@ -92,7 +91,7 @@ export const stateIn = (value: Uint8Array): ReadonlyArray<Owned> =>
   })
 
 const statesOf = (store: ActorStoreService, type: string, sample?: number) =>
-  OldStream.mapConcat(rowsOf(store, "actors", part(type), sample), ([, , value]) => stateIn(value))
+  expand(rowsOf(store, "actors", part(type), sample), ([, , value]) => stateIn(value))
 
 /** The number of rows that one actor adds to a sample. */
 const sampledRows = 32
@@ -106,7 +105,7 @@ export const contentsOf = (
 ): Stream.Stream<Owned, ActorStoreError> => {
   if (tag === "") return statesOf(store, type, sample)
   const limit = sample === undefined ? 256 : sampledRows
-  const owners = OldStream.mapConcat(
+  const owners = expand(
     rowsOf(store, "actors", part(type), sample),
     ([partition, , value]) =>
       readable(() => {
@@ -115,10 +114,10 @@ export const contentsOf = (
         return head && { id, partition, prefix: generationPrefix(head.generation) }
       })
   )
-  const rows = OldStream.flatMap(
+  const rows = Stream.flatMap(
     owners,
     ({ id, partition, prefix }) =>
-      OldStream.paginateChunkEffect(
+      Stream.paginate(
         prefix,
         (after) =>
           Effect.map(
@@ -126,7 +125,7 @@ export const contentsOf = (
             ([page]) => {
               const found = page!.rows.flatMap(([, row]) => readable(() => records.collectionRow.decode(row)))
               return [
-                Chunk.fromArrayUnsafe(found.map(({ bytes, format }): Owned => ({ id, state: { format, tag, bytes } }))),
+                found.map(({ bytes, format }): Owned => ({ id, state: { format, tag, bytes } })),
                 page!.hasMore && sample === undefined ? Option.some(page!.rows.at(-1)![0]) : Option.none()
               ] as const
             }
@@ -173,10 +172,10 @@ export const partIn = (value: Uint8Array): ReadonlyArray<Addressed> =>
 
 /** Lists the sends, the jobs and the reminders. */
 export const storedMessages = (store: ActorStoreService) =>
-  OldStream.flatMap(
+  Stream.flatMap(
     Stream.make(...["send", "job", "reminder"] as const),
     (kind) =>
-      OldStream.mapConcat(
+      expand(
         rowsOf(store, tableOf[kind]),
         ([partition, key, value]) =>
           messageIn(kind, value).map(({ id, message, type }) => ({ kind, partition, key, type, id, message }))

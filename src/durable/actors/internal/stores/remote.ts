@@ -16,7 +16,6 @@ import { isNodeId, type NodeId } from "../../../../core/NodeId.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../../network/Network.js"
-import * as OldEffect from "../../../../old/Effect.js"
 import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../../services/consensus/internal/replica/limits.js"
 import * as Durations from "../../../../time/Durations.js"
@@ -96,10 +95,9 @@ class Caller {
       const call = callOf(server)
       const patience = millis ?? this.patience.get(call._tag) ?? minPatienceMillis
       const begun = this.now()
-      const answered = OldEffect.timeoutTo(this.request(server, call), {
+      const answered = Effect.timeoutOrElse(this.request(server, call), {
         duration: patience,
-        onSuccess: (answer): Answer | undefined => answer,
-        onTimeout: () => undefined
+        orElse: () => Effect.undefined
       })
       return Effect.flatMap(answered, (answer) => {
         const wanted = answer === undefined ? 2 * patience : 3 * (this.now() - begun)

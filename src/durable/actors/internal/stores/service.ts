@@ -1,6 +1,6 @@
 /** The calls of a store, as commands and reads of its machine. */
 import * as Effect from "effect/Effect"
-import * as EffectResult from "effect/Result"
+import { isFailure } from "effect/Result"
 import { type Batch, hasWrites } from "../../../../protocols/durable-actors/Rows.js"
 import { briefly, type BriefOptions } from "../../../../services/consensus/internal/replica/client/Reads.js"
 import { type HasTail, type LogTail, readTail } from "../../../../services/consensus/internal/replica/logTail.js"
@@ -70,7 +70,7 @@ const staleRows = (backend: Backend): Effect.Effect<Retained, ActorStoreError> =
   const retain = (rows: ReadonlyRows): Effect.Effect<Retained, ActorStoreError> => {
     const tail = backend[readTail]?.()
     if (tail === undefined) return Effect.succeed(rows.retain([]))
-    return EffectResult.isFailure(tail) ? new ActorStoreError({ detail: tail.failure }) : withTail(rows, tail.success)
+    return isFailure(tail) ? new ActorStoreError({ detail: tail.failure }) : withTail(rows, tail.success)
   }
   return Effect.flatten(Effect.mapError(backend.read(retain, { level: "stale", despiteRival: true }), failure))
 }

@@ -6,7 +6,7 @@ import type * as Stream from "effect/Stream"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import * as Durations from "../../../../time/Durations.js"
 import { marks, mismatchOf, type Payload, protocolVersion, type Reply, windowLength } from "../rpc/group.js"
-import * as RpcSockets from "../rpc/socketIo.js"
+import { readFrames } from "../rpc/readFrames.js"
 import { type Attending, inTime, type Place, type Session, tickMillis } from "./Dialer.js"
 import { Inbox, isReply, type PresenceUpdate, type Subscription, type Update } from "./Inbox.js"
 import { isLimit, lost, type Setback } from "./setbacks.js"
@@ -155,12 +155,12 @@ export class Connection implements Session {
   #run(socket: Socket): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       this.#heardAt = this.#usedAt = this.sockets.now()
-      const write = yield* RpcSockets.writerOf(socket)
+      const { write } = yield* socket.writer
       const flush = this.#hasUnwritten.whenOpen(Effect.suspend(() => {
         this.#hasUnwritten.closeUnsafe()
         return Effect.forEach(this.#unwritten.splice(0), (frame) => write(frame), { discard: true })
       }))
-      const read = RpcSockets.read(socket, () => this.#opened.openUnsafe(), (data) => this.#onMessage(data))
+      const read = readFrames(socket, () => this.#opened.openUnsafe(), (data) => this.#onMessage(data))
       const why = () =>
         this.#state === "Opening" ? "did not open: the gateway is out of reach, or refuses this origin" : undefined
       const tick = Effect.map(Durations.sleep(tickMillis), () => this.#tick())

@@ -3,7 +3,6 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Microtask from "../../../../fibers/Microtask.js"
-import * as OldStream from "../../../../old/Stream.js"
 import { type Payload, type Reply, reply } from "../rpc/group.js"
 import type { Setback } from "./setbacks.js"
 
@@ -60,7 +59,7 @@ export class Inbox<U extends Update | PresenceUpdate = Update> {
     }))
     return Stream.unwrap(Effect.as(
       Effect.acquireRelease(Effect.sync(onStart), () => Effect.sync(onEnd)),
-      OldStream.mapConcat(Stream.fromEffectRepeat(take), (updates) => updates)
+      Stream.flattenIterable(Stream.fromEffectRepeat(take))
     ))
   }
 }

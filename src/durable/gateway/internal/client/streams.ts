@@ -4,7 +4,6 @@ import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import type { Json } from "../../../../actor/declare/internal/json.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
-import * as OldStream from "../../../../old/Stream.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { Payload } from "../rpc/group.js"
 import type { Dialer, Session } from "./Dialer.js"
@@ -142,7 +141,7 @@ export const snapshots = (
     })
   )
   const pause = Effect.suspend(() => failures === 0 ? Effect.void : dialer.pause(failures + 2, undefined, 30_000))
-  return OldStream.flatMap(Stream.fromEffectRepeat(pause), () => round)
+  return Stream.flatMap(Stream.fromEffectRepeat(pause), () => round)
 }
 
 const follow = <A>(dialer: Dialer, reader: Reader<A>): Stream.Stream<A, unknown> => {
@@ -172,13 +171,13 @@ const follow = <A>(dialer: Dialer, reader: Reader<A>): Stream.Stream<A, unknown>
         return reader.read(update)
       }),
       Stream.takeWhile((values) => values !== undefined),
-      OldStream.mapConcat((values) => values ?? [])
+      Stream.flattenIterable
     )
   const connect: Effect.Effect<Session, unknown> = Effect.catch(
     Effect.suspend(() => hasSubscribed ? dialer.session : dialer.firstSession),
     (setback) => mayWait(setback) ? Effect.andThen(dialer.pause(0, setback), connect) : fail(setback)
   )
-  return OldStream.flatMap(
+  return Stream.flatMap(
     Stream.fromEffectRepeat(Effect.zip(connect, Durations.makeStopwatch)),
     ([session, elapsed]) => {
       hasSubscribed = true

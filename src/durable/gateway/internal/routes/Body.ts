@@ -148,7 +148,7 @@ export class Body implements Holder, Upload {
       // a middleware reads it to check the signature of a webhook
       return this.consume(Stream.fromEffect(Effect.map(request.text, (text) => Buffer.from(text))), taken, 1)
     } else if (!isNode || ("expect" in headers && !(request instanceof NodeRequest))) {
-      // Effect 4 answers the header Expect only when its own stream is read
+      // Effect answers the header Expect only when its own stream is read
       return this.consume(request.stream, cut, 0)
     } else {
       source.on("data", (piece: Buffer) => this.add(piece)).on("end", () => this.complete())

@@ -1,8 +1,7 @@
 /** A large answer on a server that hides its connections. That server pulls it in pieces, and until then it counts here. */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import * as OldStream from "../../../../old/Stream.js"
 import type { Holder } from "../links/Holdings.js"
 import type { Gateway } from "../server/Server.js"
 
@@ -25,7 +24,7 @@ export class Download implements Holder {
 
   stream(): Stream.Stream<Uint8Array, Error> {
     return Stream.ensuring(
-      OldStream.repeatEffectOption(Effect.suspend(() => this.pull())),
+      Stream.fromEffectRepeat(Effect.suspend(() => this.pull())),
       Effect.sync(() => this.drop())
     )
   }
@@ -40,12 +39,12 @@ export class Download implements Holder {
   }
 
   /** A piece is a copy, because a view would keep the whole answer in memory. */
-  private pull(): Effect.Effect<Uint8Array, Option.Option<Error>> {
+  private pull(): Effect.Effect<Uint8Array, Error | Cause.Done> {
     const { bytes, position } = this
     if (bytes === undefined) {
-      return Effect.fail(Option.some(new Error("the gateway has dropped an unread answer (maxTransitBytes)")))
+      return Effect.fail(new Error("the gateway has dropped an unread answer (maxTransitBytes)"))
     }
-    if (position >= bytes.length) return Effect.fail(Option.none())
+    if (position >= bytes.length) return Cause.done()
     this.position += pieceBytes
     this.pulledAt = this.server.now()
     return Effect.succeed(new Uint8Array(bytes.subarray(position, this.position)))

@@ -1,15 +1,15 @@
 /** A response with server-sent events, as the connection of a link. The HTTP server pulls its text when it has room. */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as Response from "effect/http/HttpServerResponse"
-import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import { IncomingMessage } from "node:http"
 import type { Duplex } from "node:stream"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { interrupt } from "../../../../fibers/resumption.js"
-import * as OldStream from "../../../../old/Stream.js"
 import * as Durations from "../../../../time/Durations.js"
 import { Link, type Outlet, pieceLength } from "../links/Link.js"
 import type { Gateway } from "../server/Server.js"
@@ -98,7 +98,7 @@ export class EventResponse implements Outlet {
     )
     const pull = hasNews.whenOpen(Effect.suspend(() => {
       const { text } = this
-      if (text === "") return Effect.fail(Option.none<never>())
+      if (text === "") return Cause.done()
       this.text = ""
       this.pulls++
       if (!link.isClosed) hasNews.closeUnsafe()
@@ -109,7 +109,7 @@ export class EventResponse implements Outlet {
     return Effect.acquireRelease(register, () => Effect.sync(() => link.close(1000, ""))).pipe(
       Effect.andThen(socket === undefined ? Effect.void : endWith(socket)),
       Effect.andThen(Microtask.forkScoped(tend)),
-      Effect.as(Response.stream(OldStream.repeatEffectOption(pull), {
+      Effect.as(Response.stream(Stream.fromEffectRepeat(pull), {
         contentType: "text/event-stream",
         // a server that stops would not answer the next request on this connection
         headers: source instanceof IncomingMessage ? { ...streamHeaders, connection: "close" } : streamHeaders

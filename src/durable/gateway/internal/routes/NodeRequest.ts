@@ -2,7 +2,6 @@
 import { fromWeb, type HttpServerRequest } from "effect/http/HttpServerRequest"
 import * as Option from "effect/Option"
 import type { IncomingMessage, ServerResponse } from "node:http"
-import { edition } from "../../../../network/codec/tree/Schemas.js"
 
 type Changes = Parameters<HttpServerRequest["modify"]>[0] & { readonly url: string }
 
@@ -23,10 +22,10 @@ export class NodeRequest {
     this.headers = changes.headers ?? source.headers as HttpServerRequest["headers"] // as in Effect's own server
   }
 
-  /** The server of Effect 4 makes it absolute. */
+  /** It is absolute, as in Effect's own server. */
   get originalUrl(): string {
     const [url, { headers: { host }, socket }] = [originalUrlOf(this.source), this.source]
-    return edition === 3 || host === undefined ? url : `${"encrypted" in socket ? "https" : "http"}://${host}${url}`
+    return host === undefined ? url : `${"encrypted" in socket ? "https" : "http"}://${host}${url}`
   }
 
   get peerAddress(): Option.Option<string> {
@@ -42,7 +41,7 @@ export class NodeRequest {
     return requestOf(this.source, this.resolvedResponse, { ...this.changes, ...changes, headers, url })
   }
 
-  /** It has all other members of this edition, such as the cookies. Most calls need none of them. */
+  /** It has all other members of a request, such as the cookies. Most calls need none of them. */
   asWeb(): HttpServerRequest {
     return this.web ??= fromWeb(new Request("http://localhost")).modify({ ...this.changes, headers: this.headers })
   }

@@ -56,7 +56,7 @@ export class Reply {
   }
 
   private finish(response: Response.HttpServerResponse): Effect.Effect<Response.HttpServerResponse> {
-    // Effect skips a response that has ended. Effect 3 would wait forever for its write, and keep its body
+    // Effect skips a response that has ended, so its body is not kept for a write that nobody reads
     if (this.raw?.destroyed === true) this.outgoing?.end()
     return Effect.succeed(this.isLast() ? Response.setHeaders(response, { connection: "close" }) : response)
   }

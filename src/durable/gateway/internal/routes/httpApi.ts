@@ -8,19 +8,15 @@ import type { Endpoint } from "../../../../cluster/http/Endpoints.js"
 import * as HttpApis from "../../../../cluster/http/HttpApis.js"
 import { version } from "../../../../core/internal/version.js"
 import { untyped } from "../../../../network/codec/tree/Schemas.js"
-import { makeRenamer } from "./ComponentNames.js"
 import { statuses } from "./responses.js"
 import { escaped, headerNames } from "./wire.js"
 
 type Named = readonly [name: string, Endpoint]
-type Describe = (json: Pick<Json, "schema">) => Json["schema"]
 
 export const openApiOf = (exposed: ReadonlyArray<Exposed>): unknown => {
-  const [componentName, operationName] = [distinctNames(), distinctNames()]
-  const rename = makeRenamer((identifier) => componentName(identifier.replace(/[^\w.-]/g, "_")))
-  const describe: Describe = ({ schema }) => describable(rename(schema))
+  const operationName = distinctNames()
   const groups = [
-    ...exposed.map((one) => [one.name, [...endpointsOf(one, describe)]] as const),
+    ...exposed.map((one) => [one.name, [...endpointsOf(one)]] as const),
     ["synod/gateway", [["user", user]]] as const
   ]
   // the names of types and messages are any texts, so they are no keys here
@@ -40,9 +36,9 @@ export const openApiOf = (exposed: ReadonlyArray<Exposed>): unknown => {
   }
 }
 
-/** Returns a function that adds a number to a name if it is taken, or cannot be the key of a component. */
+/** Returns a function that adds a number to a name if it is taken. */
 const distinctNames = () => {
-  const taken = new Set(["", "__proto__"])
+  const taken = new Set<string>()
   return (wanted: string): string => {
     let name = wanted
     for (let n = 1; taken.has(name); n++) name = `${wanted}_${n}`
@@ -51,11 +47,11 @@ const distinctNames = () => {
   }
 }
 
-/** Effect 3 repeats the `$id` of Schemas such as `Unknown` at each use. An infinite bound would become `null`. */
+/** An infinite bound would become `null`. */
 const documentOf = (endpoints: ReadonlyArray<Endpoint>): OpenApi.OpenAPISpec =>
   JSON.parse(JSON.stringify(
     OpenApi.fromApi(HttpApis.make("gateway", { all: Object.fromEntries(endpoints.entries()) })),
-    (key, value: unknown) => (key === "$id" && typeof value === "string") || isNotFinite(value) ? undefined : value
+    (_, value: unknown) => isNotFinite(value) ? undefined : value
   ))
 
 const problem = Schema.Struct({
@@ -109,23 +105,23 @@ const params = Schema.Struct({ id: Schema.String })
 
 const stream = { method: "GET", params, success: "text/event-stream", errors } as const
 
-function* endpointsOf({ event, messages, name }: Exposed, describe: Describe): Iterable<Named> {
+function* endpointsOf({ event, messages, name }: Exposed): Iterable<Named> {
   const actor = `/${escaped(name)}/:id` as const
   for (const message of messages.values()) {
-    yield* endpointsOfMessage(`${actor}/${escaped(message.tag)}`, message, describe)
+    yield* endpointsOfMessage(`${actor}/${escaped(message.tag)}`, message)
   }
   if (event === undefined) return
   yield ["events", { ...stream, path: `${actor}/events`, openApi: operation("Follows the events", id, ...ofStreams) }]
 }
 
-function* endpointsOfMessage(path: `/${string}`, exposed: ExposedMessage, describe: Describe): Iterable<Named> {
+function* endpointsOfMessage(path: `/${string}`, exposed: ExposedMessage): Iterable<Named> {
   const { failure, isView, message, success, tag } = exposed
   const declared = failure.schema.ast._tag === Schema.Never.ast._tag
     ? []
-    : [[statuses.Declared, Schema.TaggedStruct("Declared", { failure: describe(failure) })] as const]
-  const call = { path, params, success: describe(success), errors: [...errors, ...declared] }
+    : [[statuses.Declared, Schema.TaggedStruct("Declared", { failure: describable(failure) })] as const]
+  const call = { path, params, success: describable(success), errors: [...errors, ...declared] }
   const openApi = isView ? operation(`Reads ${tag}`, id) : operation(`Sends ${tag}`, id, ...ofCalls)
-  yield [`send${tag}`, { ...call, method: "POST", payload: describe(message), openApi }]
+  yield [`send${tag}`, { ...call, method: "POST", payload: describable(message), openApi }]
   if (!isView) return
   yield [`read${tag}`, { ...call, method: "GET", openApi: operation(`Reads ${tag}`, id, fields) }]
   yield [`watch${tag}`, {
@@ -136,8 +132,8 @@ function* endpointsOfMessage(path: `/${string}`, exposed: ExposedMessage, descri
 }
 
 /** Effect cannot describe some Schemas, such as a recursive one without an identifier. Those appear as any JSON. */
-const describable = (schema: Json["schema"]): Json["schema"] => {
-  // Effect 4 would describe a response without a body
+const describable = ({ schema }: Pick<Json, "schema">): Json["schema"] => {
+  // Effect would describe a response without a body
   if (schema.ast._tag === Schema.Void.ast._tag) return untyped(Schema.Null)
   try {
     documentOf([{ ...user, errors: [], success: schema }])

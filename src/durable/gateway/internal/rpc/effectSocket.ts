@@ -5,7 +5,7 @@ import { CloseEvent, type Socket } from "effect/socket/Socket"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { interrupt } from "../../../../fibers/resumption.js"
 import type { Connection, Transport } from "./Connection.js"
-import * as RpcSockets from "./socketIo.js"
+import { readFrames } from "./readFrames.js"
 
 export const serveEffectSocket = (
   socket: Socket,
@@ -13,7 +13,7 @@ export const serveEffectSocket = (
   stop: (connection: Connection) => void
 ): Effect.Effect<void> =>
   Effect.gen(function*() {
-    const write = yield* RpcSockets.writerOf(socket)
+    const { write } = yield* socket.writer
     const [hasFrame, ended] = [new Microtask.Latch(), new Microtask.Latch()]
     let frame = ""
     let farewell: CloseEvent | undefined
@@ -35,15 +35,14 @@ export const serveEffectSocket = (
       hasFrame.closeUnsafe()
       return Effect.map(written, () => link.onDrain())
     }))
-    const read = RpcSockets.read(socket, constVoid, (data) => connection.onFrame(data))
-    // nothing waits for these fibers: Effect 3 cannot interrupt a handshake whose peer has left
+    const read = readFrames(socket, constVoid, (data) => connection.onFrame(data))
+    // nothing waits for these fibers, so a peer that has left cannot hold up the end
     const start = (task: Effect.Effect<unknown, unknown>) =>
       Microtask.forkDetach(Effect.map(Effect.exit(Effect.interruptible(task)), () => link.close(1000, "")))
     const fibers = [yield* start(read), yield* start(Microtask.forever(flush))]
     yield* Effect.exit(Effect.interruptible(ended.await))
     stop(connection)
-    // this fiber may be interrupted, so another one writes the reason. A write to a closed Socket never returns, and
-    // one that the close overtakes dies on Effect 3
+    // this fiber may be interrupted, so another one writes the reason. A write to a closed Socket never returns
     if (farewell !== undefined) {
       yield* Microtask.awaitFiber(yield* start(Effect.timeout(Effect.exit(write(farewell)), 1_000)))
     }

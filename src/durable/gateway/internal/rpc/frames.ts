@@ -1,4 +1,4 @@
-/** The JSON frames of Effect's RPC, as far as both editions agree. A frame is measured before it is parsed. */
+/** The JSON frames of Effect's RPC. A frame is measured before it is parsed. */
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { parseJson } from "../../../../cluster/http/json.js"

@@ -2,7 +2,8 @@
  * What a client and a gateway say on the WebSocket at `/socket`: the messages of Effect's RPC, as JSON.
  *
  * The application's values are JSON texts, so that an event is encoded once for all sockets. Failures are values too,
- * because Effect 3 and 4 encode a Cause differently. A failure is the last value of a stream.
+ * so that the protocol does not depend on how a release of Effect encodes a Cause.
+ * A failure is the last value of a stream.
  *
  * A client awaits the answer to `Hello` first. A later `Hello` gives fresh credentials to the requests after it. `Hello` and
  * `Welcome` name the `protocolVersion`, and each side refuses another one.

@@ -32,7 +32,7 @@ class NodeSocket implements Transport {
     socket.on("message", (data: Buffer) => connection.onFrame(data))
       .on("close", () => link.close(1000, ""))
       .on("error", () => link.close(1007, "a frame is malformed or too large")) // `ws` has sent its own code
-    // a server of Effect 4 that stops ends the connection, and no event comes in time to tell the client why
+    // a server of Effect that stops ends the connection, and no event comes in time to tell the client why
     const { end } = raw
     raw.end = (...args: Array<unknown>): Duplex => {
       if (socket.readyState === socket.OPEN) stop(connection)

@@ -84,12 +84,9 @@ const outages = [
   "StepFailed",
   "ActorStoreError",
   "QueryRefused",
-  "TimeoutException",
-  "TimeoutError"
+  "TimeoutError",
+  "UnknownError" // what `Effect.tryPromise` fails with
 ]
-
-/** What `Effect.tryPromise` fails with, in each edition. */
-const isRejection = (error: unknown): boolean => ["UnknownException", "UnknownError"].includes(Object(error)._tag)
 
 const isUser = (value: unknown): value is User => {
   const { expiresAt = 0, id }: Partial<User> = Object(value)
@@ -306,13 +303,13 @@ export class Access {
   ): Effect.Effect<unknown, Failure> {
     const deny = (cause: Cause.Cause<unknown>) => {
       const error = Cause.squash(cause)
-      if ([...errorsOf(cause)].length > 0 && !isRejection(error) && !outages.includes(Object(error)._tag)) {
+      if (errorsOf(cause).length > 0 && !outages.includes(Object(error)._tag)) {
         return Effect.andThen(
           this.failures.note(name, `${subject()} has denied by failing: ${textOf(cause)}`),
           this.deny(name)
         )
       }
-      const thrown = isRejection(error) ? Object(error).cause : error
+      const thrown = Cause.isUnknownError(error) ? error.cause : error
       return this.failures.hide(undecided, `${subject()} has thrown`, Cause.fail(thrown))
     }
     if (!Effect.isEffect(result)) return Effect.succeed(result)

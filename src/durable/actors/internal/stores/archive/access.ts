@@ -1,12 +1,10 @@
 /** What an export and an import do with a store: they find hosts, take all partitions, and read all rows. */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import { ActorArchiveError } from "../../../../../cluster/internal/backup/error.js"
 import { archivedTables, type Frame } from "../../../../../cluster/internal/backup/format.js"
-import * as OldStream from "../../../../../old/Stream.js"
 import {
   isNote,
   type Ownership,
@@ -104,15 +102,15 @@ export const pagesOf = (
   tables: ReadonlyArray<Table> = archivedTables
 ): Stream.Stream<Rows, ActorStoreError> => {
   const pages = (first: Range) =>
-    OldStream.paginateChunkEffect(first, (range) =>
+    Stream.paginate(first, (range) =>
       Effect.map(persistently(store.scan([range])), ([page]) => {
         const { hasMore, rows } = page!
         const last = rows.at(-1)
-        if (last === undefined) return [Chunk.empty<Rows>(), Option.none()]
-        const found = Chunk.of<Rows>({ _tag: "Rows", table: range.table, partition: range.partition, rows })
-        return [found, hasMore ? Option.some({ ...range, after: last[0] }) : Option.none()]
+        if (last === undefined) return [[], Option.none()]
+        const found: Rows = { _tag: "Rows", table: range.table, partition: range.partition, rows }
+        return [[found], hasMore ? Option.some({ ...range, after: last[0] }) : Option.none()]
       }))
-  return OldStream.flatMap(Stream.fromIterable(tables), (table) => {
+  return Stream.flatMap(Stream.fromIterable(tables), (table) => {
     const ranges = Array.from(
       { length: table === "schemas" ? 1 : store.partitions },
       (_, partition): Range => ({ table, partition, after: "", before: undefined, limit: pageRows })
@@ -121,6 +119,6 @@ export const pagesOf = (
     return Effect.map(
       persistently(store.scan(ranges.map((range) => ({ ...range, limit: 1 })))),
       (firsts) => ranges.filter((_, i) => firsts[i]!.rows.length > 0)
-    ).pipe(Stream.fromIterableEffect, OldStream.flatMap(pages))
+    ).pipe(Stream.fromIterableEffect, Stream.flatMap(pages))
   })
 }

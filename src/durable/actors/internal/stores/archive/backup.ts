@@ -4,7 +4,6 @@ import * as Stream from "effect/Stream"
 import { ActorArchiveError } from "../../../../../cluster/internal/backup/error.js"
 import { orWarn, recordIn } from "../../../../../cluster/internal/backup/last.js"
 import * as ObservedLog from "../../../../../fibers/ObservedLog.js"
-import * as OldStream from "../../../../../old/Stream.js"
 import { assertKnown } from "../options.js"
 import { ActorStore } from "../types.js"
 import type { Failure } from "./access.js"
@@ -18,16 +17,16 @@ export const bytesOfBackup = (options: Options): Stream.Stream<Uint8Array, Failu
   assertKnown("backup", options, ["actorsOnly", "seal", "stale"])
   const { seal = false, stale = false } = options
   if (seal && stale) throw new RangeError("backup: a seal needs a majority, so it excludes the option stale")
-  return OldStream.flatMap(ActorStore, (store) =>
-    Stream.unwrap(Effect.gen(function*() {
-      const omitted = store.services?.withOtherData ?? []
-      const detail = sealObstacle(omitted, options)
-      if (detail !== undefined) return yield* new ActorArchiveError({ reason: "InUse", detail })
-      if (omitted.length > 0) {
-        yield* ObservedLog.warning(`durable actors: the backup ${omissionOf(omitted)}. ${ofWholeNode}`)
-      }
-      return backupOf(store, seal ? "seal" : stale ? "stale" : "latest")
-    })))
+  return Stream.unwrap(Effect.gen(function*() {
+    const store = yield* ActorStore
+    const omitted = store.services?.withOtherData ?? []
+    const detail = sealObstacle(omitted, options)
+    if (detail !== undefined) return yield* new ActorArchiveError({ reason: "InUse", detail })
+    if (omitted.length > 0) {
+      yield* ObservedLog.warning(`durable actors: the backup ${omissionOf(omitted)}. ${ofWholeNode}`)
+    }
+    return backupOf(store, seal ? "seal" : stale ? "stale" : "latest")
+  }))
 }
 
 /** A backup is not complete if it may lack steps, or leaves out other services of the node. */

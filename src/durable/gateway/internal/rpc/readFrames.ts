@@ -1,11 +1,8 @@
-/** Reads and writes the frames of a Socket. Effect 3 pushes them to a function, and Effect 4 lets a fiber pull them. */
 import * as Effect from "effect/Effect"
 import type { Socket } from "effect/socket/Socket"
 
-export const writerOf = (socket: Socket) => Effect.map(socket.writer, ({ write }) => write)
-
-/** Ends when the socket closes. */
-export const read = (
+/** Passes each frame to a function, and ends when the socket closes. */
+export const readFrames = (
   socket: Socket,
   onOpen: () => void,
   onFrame: (frame: string | Uint8Array) => void
