@@ -95,10 +95,12 @@ it.sim(
   Effect.gen(function*() {
     const { node, perform, Worker } = yield* begin("events")
     for (const text of ["before", "marked"]) yield* perform(`publish ${text}`)
-    const events = Stream.flatMap(DurableActor.ref(Worker, "x"), (ref) => DurableActor.events(ref, { after: 0 }))
+    const events = Stream.unwrap(
+      Effect.map(DurableActor.ref(Worker, "x"), (ref) => DurableActor.events(ref, { after: 0 }))
+    )
     expect(yield* node.run(all(Stream.result(events)))).toMatchObject([
-      { right: { event: "before" } },
-      { left: { reason: "Unsupported" } }
+      { success: { event: "before" } },
+      { failure: { reason: "Unsupported" } }
     ])
   })
 )
@@ -110,8 +112,8 @@ it.sim(
     const { node, perform, Worker } = yield* begin("actors")
     for (const id of ["marked", "x"]) yield* perform("remind r", id)
     expect(yield* node.run(all(Stream.result(DurableActors.ids(Worker))))).toMatchObject([
-      { right: "x" },
-      { left: { _tag: "ActorStoreError" } }
+      { success: "x" },
+      { failure: { _tag: "ActorStoreError" } }
     ])
   })
 )

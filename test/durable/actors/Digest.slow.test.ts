@@ -7,7 +7,6 @@ import { contentOf, digestOf, isSameMessage } from "../../../src/durable/actors/
 import { ActorType } from "../../../src/durable/actors/internal/schemas/ActorType.js"
 import type { Declared } from "../../../src/durable/actors/internal/types.js"
 import * as Codec from "../../../src/network/Codec.js"
-import * as OldSchema from "../../old/Schema.js"
 
 /** A release whose messages `Pay` and `Refund` have these fields. */
 const release = (fields: Schema.Struct.Fields, more: Partial<Declared> = {}) => {
@@ -60,13 +59,13 @@ const Tree: Schema.Codec<Tree> = Schema.Struct({ parts: Schema.Array(Schema.susp
 const samples: Record<string, readonly [Schema.Top, ...ReadonlyArray<unknown>]> = {
   record: [Schema.Record(Text, Int), { a: 1, b: 2 }, { b: 2, a: 1 }, { a: 2, b: 1 }, { a: 1 }, {}],
   map: [
-    OldSchema.ReadonlyMapFromSelf({ key: Int, value: Int }),
+    Schema.ReadonlyMap(Int, Int),
     new Map([[1, 2], [3, 4]]),
     new Map([[3, 4], [1, 2]]),
     new Map([[1, 4], [3, 2]]),
     new Map([[2, 1], [4, 3]])
   ],
-  set: [OldSchema.ReadonlySetFromSelf(Int), new Set([1, 4]), new Set([4, 1]), new Set([2, 3]), new Set()],
+  set: [Schema.ReadonlySet(Int), new Set([1, 4]), new Set([4, 1]), new Set([2, 3]), new Set()],
   // members with one hash are listed in the order in which they were added
   hashSet: [Schema.HashSet(Text), HashSet.make("8t", "fj", "Aa"), HashSet.make("Aa", "fj", "8t"), HashSet.make("8t")],
   hashMap: [
@@ -93,9 +92,9 @@ const samples: Record<string, readonly [Schema.Top, ...ReadonlyArray<unknown>]> 
     { a: 0 },
     { b: 0 }
   ],
-  option: [OldSchema.OptionFromSelf(Int), Option.some(1), Option.some(1), Option.some(2), Option.none()],
+  option: [Schema.Option(Int), Option.some(1), Option.some(1), Option.some(2), Option.none()],
   union: [Schema.Union([Text, Int, Schema.Null]), "1", "1", 1, null, ""],
-  date: [OldSchema.DateFromSelf, new Date(5), new Date(5), new Date(6)],
+  date: [Schema.Date, new Date(5), new Date(5), new Date(6)],
   duration: [Schema.Duration, Duration.seconds(1), Duration.millis(1_000), Duration.seconds(2)],
   bytes: [Schema.Uint8Array, Uint8Array.of(1), Uint8Array.of(1), Uint8Array.of(1, 0), Uint8Array.of()],
   byHand: [PointSchema, new Point(1), new Point(1), new Point(2)],
@@ -116,7 +115,7 @@ describe("the digest of a message", () => {
   })
 
   it("never changes, because rows contain it", () => {
-    const { hex } = release({ amount: Int, to: Text, tags: OldSchema.ReadonlySetFromSelf(Text), more: Schema.Unknown })
+    const { hex } = release({ amount: Int, to: Text, tags: Schema.ReadonlySet(Text), more: Schema.Unknown })
     expect(hex({ amount: 5, to: "Zoë", tags: new Set(["a"]), more: { at: [1.5, null, true] } })).toBe(
       "62393208bde516c90c3e"
     )

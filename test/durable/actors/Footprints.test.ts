@@ -115,7 +115,9 @@ describe("what a step takes back does not count", () => {
     const wake = (self) => (names.forEach((name) => start(self, name)), `woke with ${names.length}`)
     const type = puppet("Party", { start, wake }, { onWake: () => message("wake") })
     const a = yield* host("a", [type], small)
-    for (const name of "abcdef") yield* Effect.tap(a.run(call(type, "x", `start ${name}`)), () => void names.push(name))
+    for (const name of "abcdef") {
+      yield* Effect.tap(a.run(call(type, "x", `start ${name}`)), () => Effect.sync(() => names.push(name)))
+    }
     const b = yield* Effect.andThen(a.stop, host("b", [type], small))
     expect(yield* b.run(notes(type, "x"))).toContain("woke with 6")
   })

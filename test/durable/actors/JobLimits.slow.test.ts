@@ -1,23 +1,19 @@
 import { Effect, Exit, Option, Schedule, Schema, Stream } from "effect"
 import { Actor, DurableActor } from "synod"
 import { describe, expect } from "vitest"
-import * as OldSchedule from "../../old/Schedule.js"
 import { tell } from "./bank.js"
 import { operatorAt } from "./operations/operator.js"
+import { whileError, withBudget } from "./schedules.js"
 import { call, deadLetters, mail, notes, puppet, range, story, work } from "./stage.js"
 
 describe("the next owner of a job with a Schedule", () => {
   const spaced = Schedule.spaced(5_000)
   /** Allows two errors for which `counts` holds, and any number of others. */
-  const budget = (counts) => {
-    // `reduce` puts out its sum from before the latest error
-    const counted = OldSchedule.reduce(OldSchedule.identity(), 0, (n, error) => n + +counts(error))
-    return Schedule.max([OldSchedule.whileOutput(counted, (n) => n < 2), spaced])
-  }
+  const budget = (counts) => withBudget(spaced, 2, counts)
   const tagged = (letters) => [...letters].map((_tag) => ({ _tag }))
   const numbered = range(9).map((i) => new Error(`request ${i} has failed`))
   const four = Schedule.max([Schedule.recurs(3), spaced])
-  const picky = OldSchedule.whileInput(four, ({ _tag }) => _tag === "N")
+  const picky = whileError(four, ({ _tag }) => _tag === "N")
   const ofNet = budget(({ _tag }) => _tag === "N")
   // each has the Schedule, the errors, the attempts after which the owner changes, and all attempts
   const cases = {

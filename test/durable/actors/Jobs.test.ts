@@ -1,6 +1,6 @@
 import { Clock, Effect, Schedule } from "effect"
 import { describe, expect } from "vitest"
-import * as OldSchedule from "../../old/Schedule.js"
+import { tapErrors } from "./schedules.js"
 import {
   call,
   deadLetters,
@@ -68,7 +68,7 @@ describe("a class of jobs", () => {
 
   story("gives the error to its Schedule", function*({ host }) {
     const errors = []
-    const retry = Schedule.recurs(1).pipe(OldSchedule.tapInput((error) => Effect.sync(() => errors.push(error))))
+    const retry = tapErrors(Schedule.recurs(1), (error) => Effect.sync(() => errors.push(error)))
     const Shop = shop(failing(), { retry })
     yield* Effect.andThen((yield* host("a", [Shop])).run(call(Shop, "x", "run fail")), Effect.sleep(1_000))
     expect(errors).toEqual(["no luck", "no luck"])
@@ -85,7 +85,7 @@ describe("a class of jobs", () => {
   })
 
   story("whose Schedule throws logs that, and gives the job up", function*({ host, logged }) {
-    const Shop = shop(failing(), { retry: OldSchedule.tapInput(() => JSON.parse("{"))(Schedule.forever) })
+    const Shop = shop(failing(), { retry: tapErrors(Schedule.forever, () => JSON.parse("{")) })
     const a = yield* host("a", [Shop])
     yield* a.run(call(Shop, "x", "run fail"))
     expect(yield* Effect.delay(a.run(deadLetters), 100)).toMatchObject([{ cause: "no luck" }])

@@ -6,21 +6,20 @@ import { Context, Effect, Layer } from "effect"
 import { ActorStore, DurableActors, Network, Raft, Storage } from "synod"
 import { Writer } from "synod/network/codec/bytes"
 import { expect, vi } from "vitest"
-import * as OldLayer from "../../old/Layer.js"
 import { it } from "../../simulated.js"
 import { Account, ask, Balance, Deposit, tell, Transfer } from "./bank.js"
 import { range } from "./stage.js"
 
 /** Calls that do not overlap share no sync, so each frame of the journal is one. */
 const countingSyncs = (counts) =>
-  OldLayer.map(Storage.layerMemory, (context) => {
+  Layer.flatMap(Storage.layerMemory, (context) => {
     const storage = Context.get(context, Storage.Storage)
     const open = (options) =>
       Effect.map(storage.open(options), (journal) => ({
         ...journal,
         unsafeAppend: (frame, onDurable) => (counts.syncs++, journal.unsafeAppend(frame, onDurable))
       }))
-    return Context.make(Storage.Storage, { ...storage, open })
+    return Layer.succeed(Storage.Storage, { ...storage, open })
   })
 
 const repetitions = 50

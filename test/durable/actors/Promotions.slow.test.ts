@@ -26,7 +26,7 @@ const serverOf = (timeline, writes = []) =>
     const memory = yield* makeMemory({ node: NodeId.make("store"), network: {}, partitions: 4 })
     for (const [method, given] of writes) yield* memory[method](...given)
     const logged = (method) => (...given) =>
-      Effect.tap(memory[method](...given), () => void writes.push([method, given]))
+      Effect.tap(memory[method](...given), () => Effect.sync(() => writes.push([method, given])))
     return {
       ...memory,
       commit: logged("commit"),
@@ -293,7 +293,7 @@ for (const [kind, copyOf] of Object.entries(copies).slice(1)) {
         commit: (batches) =>
           Effect.tap(
             server.commit(batches),
-            () => batches.some(({ writes }) => writes.length > 0) && writers.push(name)
+            () => Effect.sync(() => batches.some(({ writes }) => writes.length > 0) && writers.push(name))
           )
       })
       Object.assign(uses, { a: noting("original", former), b: noting("copy", copy) })

@@ -124,7 +124,7 @@ const importerOf = (wake, finish = () => "imported") => {
     {
       wake: (self) => isDone ? undefined : wake(self),
       load: ({ key }) => (keys.push(key), Effect.as(Effect.sleep(3_000), message("finish"))),
-      finish: () => Effect.tap(Effect.sync(finish), () => isDone = true)
+      finish: () => Effect.tap(Effect.sync(finish), () => Effect.sync(() => isDone = true))
     },
     { onWake: () => message("wake") }
   )

@@ -112,7 +112,10 @@ describe("a key", () => {
   let crashes = 0
   const Asking = notebook({
     go: () =>
-      Effect.tap(tell(Account, "ann", new Deposit({ amount: 1 })), () => ++crashes % 3 !== 0 && Effect.die("later")),
+      Effect.tap(
+        tell(Account, "ann", new Deposit({ amount: 1 })),
+        () => ++crashes % 3 === 0 ? Effect.void : Effect.die("later")
+      ),
     loop: (_, __, Book) => read(Book)
   })
   story("is given to a call from a handler, which runs again", [Account, Asking], function*() {

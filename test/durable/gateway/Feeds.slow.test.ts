@@ -3,7 +3,6 @@ import { Actor, DurableActor, DurableActors } from "synod"
 import { makeFeeds } from "synod/durable/gateway/internal/feeds/Feeds"
 import { eventReader, incrementalReader, viewReader } from "synod/durable/gateway/internal/feeds/readers"
 import { expect } from "vitest"
-import * as OldStream from "../../old/Stream.js"
 import { scaled } from "../../scale.js"
 import { ask } from "../actors/bank.js"
 import { call, message, metric, notes, post, puppet, range, request, story, together } from "../actors/stage.js"
@@ -30,7 +29,7 @@ const counter = (counts, options) =>
 const streamOf = (feeds, source, readerOf) =>
   Stream.unwrap(Effect.map(
     feeds.open(source),
-    (feed) => OldStream.mapConcat(Stream.fromEffectRepeat(Effect.suspend(readerOf(feed).next)), (updates) => updates)
+    (feed) => Stream.flattenIterable(Stream.fromEffectRepeat(Effect.suspend(readerOf(feed).next)))
   ))
 
 const eventsOf = (feeds, source, after?) => streamOf(feeds, source, (feed) => eventReader(feed, after))

@@ -1,7 +1,6 @@
 import { Schema } from "effect"
 import { Actor, DurableActor } from "synod"
 import { openApiOf } from "synod/durable/gateway/internal/routes/httpApi"
-import { edition } from "synod/network/codec/tree/Schemas"
 import { expect, it } from "vitest"
 import { Desks } from "./desk.js"
 import { validated } from "./validated.js"
@@ -42,7 +41,7 @@ it("is valid for odd names and Schemas", async () => {
   expect(openApiOf([Desks]).paths["/Desk/{id}/Add"].post).toMatchObject({ operationId: "Desk.sendAdd", tags: ["Desk"] })
 })
 
-it.runIf(edition === 3)("leaves out a bound that JSON cannot write", async () => {
+it("leaves out a bound that JSON cannot write", async () => {
   const allows = await judge(
     exposedOf("T", { n: Schema.Number.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: Infinity }))) })
   )

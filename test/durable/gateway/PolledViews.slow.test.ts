@@ -103,7 +103,7 @@ story("a view that waits for anything but its collections is polled", function*(
     database: () => database,
     promise: () => Effect.promise(async () => outside),
     both: (rows) => Effect.andThen(rows.get(2), database),
-    together: (rows) => Effect.andThen(rows.get(3), database, { concurrent: true })
+    together: (rows) => Effect.zipWith(rows.get(3), database, (_, value) => value, { concurrent: true })
   }
   const Board = DurableActor.make("Board", {
     ...numeric,

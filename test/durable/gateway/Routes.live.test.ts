@@ -5,7 +5,6 @@ import { request as post } from "node:http"
 import { connect } from "node:net"
 import { text } from "node:stream/consumers"
 import { failureIn, requestOf } from "synod/durable/gateway/internal/routes/wire"
-import { edition } from "synod/network/codec/tree/Schemas"
 import { describe, expect, it, onTestFinished, vi } from "vitest"
 import { DeskLive, Desks, message } from "./desk.js"
 import { forms, served } from "./served.js"
@@ -39,7 +38,7 @@ const accessors = {
   text: (request) => request.text,
   json: (request) => Effect.map(request.json, JSON.stringify),
   arrayBuffer: (request) => Effect.map(request.arrayBuffer, (bytes) => String(Buffer.from(bytes))),
-  stream: (request) => Effect.map(Stream.runCollect(request.stream), (pieces) => [...pieces].join("")),
+  stream: (request) => Effect.map(Stream.runCollect(request.stream), (pieces) => pieces.join("")),
   form: (request) => Effect.map(request.urlParamsBody, ([[name]]) => name),
   modified: (request) => request.modify({ url: "/" }).text,
   service: () => Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => request.text),
@@ -109,7 +108,7 @@ describe.each(forms)("%s", (form) => {
       }
     }
     expect(await (await begin({ authenticate })).send("GET", "/user", "", { cookie: "a=b; name=ann", host: "a" }))
-      .toEqual([200, { user: `GET /user ${edition === 3 ? "" : "http://a"}/actors/user ann 127.0.0.1 /a` }])
+      .toEqual([200, { user: "GET /user http://a/actors/user ann 127.0.0.1 /a" }])
   })
 
   it("takes a body that authenticate has read", async () => {

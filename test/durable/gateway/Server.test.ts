@@ -247,10 +247,7 @@ story("a write that never returns ends with its link", function*(stage) {
     Effect.acquireUseRelease(Effect.sync(() => writes++), () => Effect.never, () => Effect.sync(() => writes--))
   const wire = Object.assign(new EventTarget(), { readyState: 1, close: () => {} })
   const socket = yield* Socket.fromWebSocket(Effect.succeed(wire))
-  // a writer is a function in Effect 3, and an object in Effect 4
-  const fiber = yield* Effect.forkChild(
-    serve({ ...socket, writer: Effect.succeed(Object.assign(write, { write })) }, {})
-  )
+  const fiber = yield* Effect.forkChild(serve({ ...socket, writer: Effect.succeed({ write }) }, {}))
   yield* Effect.sleep(10)
   wire.dispatchEvent(Object.assign(new Event("message"), { data: `{"_tag":"Ping"}` }))
   yield* Effect.sleep(10)

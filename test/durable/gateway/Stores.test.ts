@@ -1,8 +1,7 @@
 /** The laws of the store of presence, and of an entry whose token is renewed. */
-import { Effect, Fiber } from "effect"
+import { Clock, Effect, Fiber } from "effect"
 import { presenceStoreOf } from "synod/durable/gateway/internal/client/presence"
 import { expect } from "vitest"
-import * as OldClock from "../../old/Clock.js"
 import { story } from "../actors/stage.js"
 import { Add } from "./pages.js"
 import { brief, lobby, Rooms, visitor } from "./rooms.js"
@@ -17,7 +16,7 @@ const begin = function*(stage) {
   const client = yield* page({ url: "g1" })
   const [scope, runFork] = [yield* Effect.scope, Effect.runForkWith(yield* Effect.context())]
   const start = (task) => {
-    const fiber = runFork(task, { scope })
+    const fiber = Fiber.runIn(runFork(task), scope)
     return () => void runFork(Fiber.interrupt(fiber))
   }
   const store = presenceStoreOf(client.attendance(Rooms, "x"), { start, keep: () => {} })
@@ -66,8 +65,8 @@ story("an entry has the latest value that is held, and ends with the last one", 
 
 /** Ann's tokens last 6 seconds. `tokens.delay` is the time to fetch one. */
 const renewing = function*(stage, { isAnnounced = true, transport = "socket" }) {
-  const clock = yield* OldClock.clockWith(Effect.succeed)
-  const now = () => clock.unsafeCurrentTimeMillis()
+  const clock = yield* Clock.Clock
+  const now = () => clock.currentTimeMillisUnsafe()
   const authenticate = ({ token }) => {
     const [id, end] = token.split(" ")
     if (end === undefined) return { id }

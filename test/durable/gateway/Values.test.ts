@@ -1,10 +1,7 @@
-import { Effect, Result, Schema } from "effect"
-import * as ParseResult from "effect/ParseResult"
+import { Effect, Result, Schema, SchemaGetter } from "effect"
 import { Actor, DurableActor } from "synod"
 import { jsonOf, messageJsonOf } from "synod/actor/declare/internal/json"
-import { edition } from "synod/network/codec/tree/Schemas"
 import { expect, it } from "vitest"
-import * as OldSchema from "../../old/Schema.js"
 import { story } from "../actors/stage.js"
 import { begin, collect } from "./pages.js"
 
@@ -21,20 +18,22 @@ it("refuses a number that JSON cannot carry, and names its field", () => {
   expect(read(Schema.Number, "1e308").field).toBe(1e308)
 })
 
-it.runIf(edition === 3)("refuses a value that a transformation cannot take back", () => {
+it("refuses a value that a transformation cannot take back", () => {
   const half = (encode) =>
-    Schema.transformOrFail(Schema.Int, Schema.Number, { decode: (n) => ParseResult.succeed(n / 2), encode })
-  expect(read(half(ParseResult.succeed), "1")).toMatch(/^field: /)
-  expect(read(half(BigInt), "1")).toMatch(/^field: /)
+    Schema.Int.pipe(Schema.decodeTo(Schema.Number, { decode: SchemaGetter.transform((n) => n / 2), encode }))
+  expect(read(half(SchemaGetter.passthrough()), "1")).toMatch(/^field: /)
+  expect(read(half(SchemaGetter.transform(BigInt)), "1")).toMatch(/^field: /)
   expect(read(Schema.DateFromString, `"never"`)).toMatch(/^field: /)
   expect(read(Schema.ReadonlySet(Schema.DateFromMillis), "[1e300]")).toMatch(/^field.0: /)
   expect(read(Schema.fromJsonString(Schema.Number), `"1e999"`)).toMatch(/^field: /)
-  expect(read(Schema.fromJsonString(), `"${"[".repeat(600)}${"]".repeat(600)}"`)).toMatch(/^field.*nested/)
-  expect(read(half((n, _, ast) => ParseResult.fail(new ParseResult.Forbidden(ast, n))), "1").field).toBe(0.5)
-  expect(read(OldSchema.List(Schema.Int), JSON.stringify(Array(10_000).fill(1)))._tag).toBe("M")
+  expect(read(Schema.fromJsonString(Schema.Unknown), `"${"[".repeat(600)}${"]".repeat(600)}"`)).toMatch(
+    /^field.*nested/
+  )
+  expect(read(half(SchemaGetter.forbidden(() => "it is only read")), "1").field).toBe(0.5)
+  expect(read(Schema.Chunk(Schema.Int), JSON.stringify(Array(10_000).fill(1)))._tag).toBe("M")
 })
 
-it.runIf(edition === 3)("writes an infinite number so that JSON.parse reads it, and tells NaN from its name", () => {
+it("writes an infinite number so that JSON.parse reads it, and tells NaN from its name", () => {
   const { decode, encode } = jsonOf(Schema.Struct({ texts: Schema.Unknown, all: Schema.Array(Schema.Number) }), "")
   const value = { texts: ["NaN", "null", null, `"1e999\\`, { null: null }], all: [Infinity, 1, -Infinity] }
   expect(JSON.parse(encode(value))).toEqual(value)

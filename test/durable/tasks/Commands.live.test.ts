@@ -5,8 +5,8 @@ import { shardIds } from "synod/durable/actors/internal/schemas/taskNames"
 import { shardOf } from "synod/durable/tasks/internal/names"
 import { expect, it, onTestFinished } from "vitest"
 import { buildFirst, operating, refusal, synod } from "../../cli/support.js"
-import * as OldSchedule from "../../old/Schedule.js"
 import { Account, secretOf, served, tokens } from "../actors/operations/served.js"
+import { whileError } from "../actors/schedules.js"
 import { range } from "../actors/stage.js"
 import { probe } from "./world.js"
 
@@ -60,7 +60,7 @@ it("prints the time of the next attempt, and the command that hurries it", async
 
 it("lists, counts, hurries, retries and cancels the tasks of a serial key", async () => {
   let isDown = true
-  const retry = OldSchedule.whileInput(hourly.retry, (error) => error !== "failed")
+  const retry = whileError(hourly.retry, (error) => error !== "failed")
   const p = probe({ retry }, (text) => isDown ? Effect.fail(text) : Effect.void)
   const { actors, run, send } = await start(p.types)
   for (const serialKey of ["ann", "-bob"]) {

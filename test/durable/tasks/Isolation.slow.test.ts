@@ -1,12 +1,11 @@
 /** One customer's backlog, size or repair, beside the tasks of another. */
-import { Data, Effect, Schedule, Schema } from "effect"
+import { Clock, Data, Effect, Schedule, Schema } from "effect"
 import { DurableActor, DurableActors, Task } from "synod"
 import { repairTasks } from "synod/durable/actors/internal/operations/repairTasks"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import { describe, expect } from "vitest"
-import * as OldEffect from "../../old/Effect.js"
-import * as OldSchedule from "../../old/Schedule.js"
 import { operator } from "../actors/cronTasks.js"
+import { withBudget } from "../actors/schedules.js"
 import { deadLetters, notes, range, story } from "../actors/stage.js"
 import { Ledger, relayOf, row } from "../inbox/relay.js"
 import { makeTable } from "../inbox/table.js"
@@ -56,8 +55,8 @@ describe("the inbox", () => {
   })
 
   story("keeps tasks with equal delays in order while their shard is paused", function*({ host }) {
-    const clock = yield* OldEffect.clockWith(Effect.succeed)
-    const database = makeTable(21, () => clock.unsafeCurrentTimeMillis())
+    const clock = yield* Clock.Clock
+    const database = makeTable(21, () => clock.currentTimeMillisUnsafe())
     const p = probe()
     const a = yield* host("a", [...p.types, relayOf(database)])
     const [serialKey] = keysOfOneShard(1)
@@ -110,11 +109,7 @@ describe("after a deploy, a Schedule has counted each earlier error as it was", 
   }
   for (const [name, [free, costly, isFree]] of Object.entries(kinds)) {
     story(`by ${name}`, function*({ host }) {
-      const retry = OldSchedule.identity().pipe(
-        OldSchedule.addDelay(() => 60_000),
-        OldSchedule.reduce(0, (count, error) => count + (isFree(error) ? 0 : 1)),
-        OldSchedule.whileOutput((count) => count < 3)
-      )
+      const retry = withBudget(Schedule.spaced(60_000), 3, (error) => !isFree(error))
       const attemptsWith = function*(hasDeploy, node) {
         const p = probe({ retry }, (_, attempt) => Effect.fail(attempt < 4 ? free : costly))
         let a = yield* host(node, p.types)

@@ -7,7 +7,6 @@ import { shardOfAdd } from "synod/durable/tasks/internal/calls"
 import { shardOf, shardOfKeys } from "synod/durable/tasks/internal/names"
 import { addOf } from "synod/durable/tasks/internal/options"
 import { describe, expect } from "vitest"
-import * as OldSchedule from "../../old/Schedule.js"
 import { it } from "../../simulated.js"
 import { operator } from "../actors/cronTasks.js"
 import { deadLetters, range, story, together } from "../actors/stage.js"
@@ -17,7 +16,7 @@ import { keysOfOneShard, probe } from "./world.js"
 const { sleep } = Effect
 const slow = (...texts) => (text) => sleep(texts.includes(text) ? 10_000 : 10)
 const failing = (...texts) => (text) => texts.includes(text) ? Effect.fail("the provider is down") : Effect.void
-const thrice = OldSchedule.fromDelays(10_000, 10_000)
+const thrice = Schedule.max([Schedule.spaced(10_000), Schedule.recurs(2)])
 const never = Schedule.recurs(0)
 const serialKey = "ann"
 

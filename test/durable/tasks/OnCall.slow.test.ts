@@ -7,9 +7,9 @@ import { repairTasks } from "synod/durable/actors/internal/operations/repairTask
 import { IsMasked } from "synod/durable/actors/internal/operations/values"
 import { shardOf } from "synod/durable/tasks/internal/names"
 import { describe, expect } from "vitest"
-import * as OldSchedule from "../../old/Schedule.js"
 import { operator } from "../actors/cronTasks.js"
 import { operatorAt } from "../actors/operations/operator.js"
+import { whileError } from "../actors/schedules.js"
 import { range, story, together } from "../actors/stage.js"
 import { keysOfOneShard, probe } from "./world.js"
 
@@ -61,7 +61,7 @@ const byText = (text) => {
   if (text.startsWith("running")) return Effect.never
   return text.startsWith("ok") ? Effect.void : Effect.fail(text.startsWith("failed") ? "gone" : "down")
 }
-const untilGone = { retry: OldSchedule.whileInput(Schedule.spaced(hour), (error) => error !== "gone") }
+const untilGone = { retry: whileError(Schedule.spaced(hour), (error) => error !== "gone") }
 
 describe("lists and counts", () => {
   story("have each state, and the time of the next attempt", function*({ caller, host }) {
@@ -116,7 +116,7 @@ describe("lists and counts", () => {
   story("hide Redacted values from a reader, also in a pending onGiveUp", function*({ host }) {
     const Login = Task.make("Login", {
       payload: { secret: Schema.Redacted(Schema.String) },
-      retry: Schedule.recurs(1).pipe(OldSchedule.addDelay(() => 30_000))
+      retry: Schedule.recurs(1).pipe(Schedule.addDelay(() => Effect.succeed(30_000)))
     })
     const fail = () => Effect.fail("down")
     const a = yield* host("a", [Login.on(fail, { onGiveUp: fail })])

@@ -3,7 +3,6 @@ import { Clock, Effect, Schedule, Schema } from "effect"
 import { DurableActors, Task } from "synod"
 import { shardOf } from "synod/durable/tasks/internal/names"
 import { describe, expect } from "vitest"
-import * as OldSchedule from "../../old/Schedule.js"
 import { operator } from "../actors/cronTasks.js"
 import { call, deadLetters, notes, puppet, range, story, together } from "../actors/stage.js"
 import { relayOf } from "../inbox/relay.js"
@@ -92,7 +91,7 @@ story("retried dead letters wait as rows, in their order", function*({ host }) {
 story("deploys restart neither the attempts nor a Schedule that reads its error", function*({ host }) {
   const seen = []
   const retry = Schedule.max([Schedule.exponential(1_000), Schedule.recurs(4)]).pipe(
-    OldSchedule.whileInput(({ status }) => status !== 410)
+    Schedule.while(({ input }) => Effect.succeed(input.status !== 410))
   )
   const Hook = Task.make("Hook", { payload: {}, retry })
   const types = [Hook.on(function*(_, { attempt }) {

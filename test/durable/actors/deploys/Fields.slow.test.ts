@@ -2,7 +2,6 @@ import { Effect, HashMap, Option, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { expect, test } from "vitest"
 import { hashMapOf, optionOf } from "../../../network/codec/containers.js"
-import * as OldSchema from "../../../old/Schema.js"
 import { ask, tell } from "../bank.js"
 import { story } from "../stage.js"
 import { all } from "../worker.js"
@@ -81,7 +80,7 @@ story("a state that takes most of a step can be kept aside", function*(stage) {
 
 const containers = {
   record: [(of) => Schema.Record(Text, of), (v) => ({ k: v }), (c) => c.k],
-  map: [(of) => OldSchema.ReadonlyMapFromSelf({ key: Int, value: of }), (v) => new Map([[7, v]]), (c) => c.get(7)],
+  map: [(of) => Schema.ReadonlyMap(Int, of), (v) => new Map([[7, v]]), (c) => c.get(7)],
   HashMap: [
     (of) => hashMapOf(Text, of),
     (v) => HashMap.make(["k", v]),

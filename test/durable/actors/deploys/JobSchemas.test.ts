@@ -31,9 +31,9 @@ const faulty = (fault) => (store) => {
   const scan = (ranges) =>
     Effect.suspend(() => {
       const isHit = ranges[0].table === "schemas" && ranges[0].after.startsWith("rank/") && left! > 0 && left!-- > 0
-      return Effect.tap(Effect.andThen(isHit ? fault : Effect.void, store.scan(ranges)), (pages) => {
+      return Effect.tap(Effect.andThen(isHit ? fault : Effect.void, store.scan(ranges)), (pages) => Effect.sync(() => {
         if (ranges.some(({ table }, i) => table === "jobs" && pages[i].rows.length > 0)) left ??= 3
-      })
+      }))
     })
   return { ...store, scan }
 }

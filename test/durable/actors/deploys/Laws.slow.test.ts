@@ -1,9 +1,7 @@
 /** The rules for a changed Schema of a state, which replicated machines and durable actors have in common. */
 import { assert, describe, it } from "@effect/vitest"
-import { Cause, Effect, Exit, Layer, Logger, Schema } from "effect"
+import { Cause, Effect, Exit, Layer, Logger, LogLevel, Schema } from "effect"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, Raft, ReplicatedStateMachine, Storage } from "synod"
-import * as OldLogger from "../../../old/Logger.js"
-import * as OldLogLevel from "../../../old/LogLevel.js"
 import { going } from "../../../virtualTime.js"
 
 const { Int, String, optional } = Schema
@@ -68,8 +66,8 @@ describe.each(Object.entries(adapters))("%s", (_, { mayRefuse, run }) => {
           const disk = Layer.succeedContext(yield* Layer.build(Storage.layerMemory))
           const deploy = (definition, change?) => {
             const lines = []
-            const logger = OldLogger.make(({ logLevel, message }) => {
-              if (OldLogLevel.greaterThanEqual(logLevel, "Warn")) lines.push([message].flat().join(" "))
+            const logger = Logger.make(({ logLevel, message }) => {
+              if (LogLevel.isGreaterThanOrEqualTo(logLevel, "Warn")) lines.push([message].flat().join(" "))
             })
             return run(definition, change).pipe(
               Effect.scoped,

@@ -163,8 +163,8 @@ describe("a reason", () => {
 
   story("of a dead letter names the failure, the key and the remedy", function*({ host }) {
     class No extends Schema.TaggedError<No>()("No", {}) {}
-    // An error without fields has no message on Effect 4, so its JSON names it there.
-    expect(["No", `{"_tag":"No"}`]).toContain(textOf(new No()))
+    // an error without fields has no message, so its JSON names it
+    expect(textOf(new No())).toBe(`{"_tag":"No"}`)
     const Shop = shop({ no: () => Effect.fail("No"), ask: (self) => self.send(Shop, "x", request("no")) }, relaxed)
     const a = yield* host("a", [Shop])
     for (const words of ["ask", "send pass"]) yield* Effect.andThen(a.run(call(Shop, "y", words)), Effect.sleep(500))

@@ -153,7 +153,7 @@ it("calls without writes add nothing to the log, and a replica without a majorit
       Consensus,
       Effect.map(Consensus, (real) => ({
         ...real,
-        replicate: (machine) => Effect.tap(real.replicate(machine), (one) => void (replica = one))
+        replicate: (machine) => Effect.tap(real.replicate(machine), (one) => Effect.sync(() => replica = one))
       }))
     )
     const cluster = yield* Nodes.make()

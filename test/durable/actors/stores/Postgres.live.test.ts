@@ -405,7 +405,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       yield* admin`SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`
       yield* Fiber.join(first) // its rows are visible now
       const fibers = yield* Effect.forEach(calls, (call) => Effect.forkChild(call))
-      const endings = fibers.map((fiber) => Effect.as(fiber.await, "has ended"))
+      const endings = fibers.map((fiber) => Effect.as(Fiber.await(fiber), "has ended"))
       // the repeated batch waits for the standby with its lock, which no other call needs
       expect(yield* Effect.raceAll([Effect.as(untilWaiting(admin, "SyncRep", 4), "waits"), ...endings])).toBe("waits")
       yield* Effect.andThen(admin`ALTER SYSTEM RESET synchronous_standby_names`, admin`SELECT pg_reload_conf()`)

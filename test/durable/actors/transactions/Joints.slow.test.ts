@@ -2,7 +2,6 @@
 import { Effect, Fiber, Option, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors, Supervision } from "synod"
 import { describe, expect } from "vitest"
-import * as OldEffect from "../../../old/Effect.js"
 import { call, deadLetters, message, metric, notes, outcomeOf, puppet, range, work } from "../stage.js"
 import { all } from "../worker.js"
 import {
@@ -127,7 +126,7 @@ describe("a prepared step", () => {
       a.run(Effect.flatMap(DurableActor.ref(Shop, "s"), (ref) => all(Stream.take(DurableActor.events(ref), 1))))
     )
     yield* Effect.forkChild(later(a.run(transaction([line(Shop, "s", "everything"), waiting])), 100))
-    expect((yield* later(Effect.sync(() => Option.fromUndefinedOr(first.pollUnsafe())), 500))._tag).toBe("None")
+    expect(yield* later(Effect.sync(() => first.pollUnsafe()), 500)).toBeUndefined()
     yield* agree
     expect(yield* Effect.timeout(Fiber.join(first), 500)).toEqual([{ number: 1, event: "published" }])
   })
@@ -218,14 +217,9 @@ describe("a prepared step", () => {
 describe("a full store", () => {
   const fill = (node, Shop, sizes = [2_000, 200, 20, 1]) =>
     Effect.forEach(sizes, (size) =>
-      OldEffect.iterate(0, {
-        while: (i) => i >= 0,
-        body: (i) =>
-          Effect.match(node.run(call(Shop, `${size}.${i}`, `note ${"x".repeat(size)}`)), {
-            onSuccess: () => i + 1,
-            onFailure: () => -1
-          })
-      }))
+      Effect.ignore(Effect.gen(function*() {
+        for (let i = 0;; i++) yield* node.run(call(Shop, `${size}.${i}`, `note ${"x".repeat(size)}`))
+      })))
 
   story("holds no lock: a part that it refuses releases the earlier ones", function*(stage) {
     const [Shop, { Judge, agreeWith, waiting }] = [makeShop(), makeJudge()]

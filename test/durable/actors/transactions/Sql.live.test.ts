@@ -7,7 +7,6 @@ import { ActorNode } from "synod/durable"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import { vi } from "vitest"
 import { binaries, type Server, start } from "../../../../benchmarks/suites/commit/postgres.js"
-import * as OldLayer from "../../../old/Layer.js"
 import { scaled } from "../../../scale.js"
 import { client } from "../../../services/consensus/shared-log/postgres.js"
 import { quiet } from "../../../services/support.js"
@@ -65,11 +64,11 @@ describe.skipIf(binaries() === undefined)("the exact views", { concurrent: false
   /** A host that stores its locks, and whose commits that end a lock wait for `gate`. */
   const held = (schema: string, types: Array<never>, gate: Deferred.Deferred<void>) => {
     const unlocks = ({ writes }) => writes.some(({ key, value }) => key.startsWith("!lock/") && value === undefined)
-    const store = OldLayer.map(PostgresActorStore.layer({ node: "a", schema, partitions: 2 }), (context) => {
+    const store = Layer.flatMap(PostgresActorStore.layer({ node: "a", schema, partitions: 2 }), (context) => {
       const inner = Context.get(context, ActorStore.ActorStore)
       const commit = (batches) =>
         Effect.andThen(batches.some(unlocks) ? Deferred.await(gate) : Effect.void, inner.commit(batches))
-      return Context.make(ActorStore.ActorStore, { ...inner, commit, takesForeignWrites: undefined })
+      return Layer.succeed(ActorStore.ActorStore, { ...inner, commit, takesForeignWrites: undefined })
     })
     return Effect.provide(
       DurableActors.layer(types, { ...patient, lostAfter: "1 minute", maxStepBytes: 16_384 }).pipe(

@@ -12,7 +12,7 @@ import { deadLetters } from "../stage.js"
 const queueOf = (name) => PersistedQueue.make({ name, schema: Schema.String, maxAttempts: 2 })
 const offer = (value, name = "mails") => Effect.flatMap(queueOf(name), (queue) => queue.offer(value, { id: value }))
 const take = (f = Effect.succeed, name = "mails") =>
-  Effect.flatMap(queueOf(name), (queue) => queue.take((one) => f(one), { maxAttempts: 2 }))
+  Effect.flatMap(queueOf(name), (queue) => queue.take((one) => f(one)))
 const fail = (name?) => Effect.flip(take(() => Effect.fail(new Error("the provider is down")), name))
 const giveUp = (value, name?) => Effect.all([offer(value, name), fail(name), fail(name)])
 const queues = (options = {}) => ({ actors: [ActorQueues.store(options)] })

@@ -6,7 +6,6 @@ import { Console, Effect } from "effect"
 import { fork } from "node:child_process"
 import { once } from "node:events"
 import process from "node:process"
-import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { expect, it, onTestFinished, vi } from "vitest"
 import { binaries, start as startPostgres } from "../../../../benchmarks/suites/commit/postgres.js"
 import { childFlags } from "../../../flags.js"
@@ -81,7 +80,7 @@ it.skipIf(binaries() === undefined)("a rolling restart repeats no task, and new 
     const signalledAt = performance.now()
     host.kill("SIGTERM")
     // that is the status of an interrupted `runMain`
-    expect(await once(host, "exit")).toEqual([edition === 3 ? 0 : 130, null])
+    expect(await once(host, "exit")).toEqual([130, null])
 
     const lastEnd = Math.max(...select(({ ended }) => ended[0]?.host === host).map(({ ended }) => ended[0].at))
     const next = select(({ at }) => at > signalledAt).slice(0, 5 * kinds.length)
