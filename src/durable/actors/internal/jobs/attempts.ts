@@ -139,7 +139,7 @@ const mistakeIn = (type: ActorType, result: object): string | undefined => {
 /** Begins the failure of a job that has such a mistake. Only the text of a failure reaches another host. */
 export const noMessage = "the job has succeeded, but its result is no message: "
 
-const isStream = (value: unknown): value is Stream.Stream<Tagged, unknown> => Stream.isStream(value)
+export const isStream = (value: unknown): value is Stream.Stream<Tagged, unknown> => Stream.isStream(value)
 
 const elementOf = ({ epoch }: Attempted, type: ActorType, element: Tagged): Effect.Effect<records.Value, Hopeless> => {
   if (!Predicate.hasProperty(element, "_tag")) {
