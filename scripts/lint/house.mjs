@@ -17,26 +17,6 @@ const noSpreadPush = {
   })
 }
 
-/**
- * Effect 3 allocates an AbortController and an interrupt handler unless the callback of `async` has exactly one
- * parameter.
- */
-const asyncTakesResume = {
-  create: (context) => ({
-    CallExpression(node) {
-      const { arguments: [callback], callee } = node
-      const isAsync = callee.type === "MemberExpression" && callee.object.name === "Effect" &&
-        ["async", "asyncEffect"].includes(callee.property.name)
-      if (isAsync && callback?.type === "ArrowFunctionExpression" && callback.params.length === 0) {
-        context.report({
-          node,
-          message: "Write Effect.async((resume) => ...): another number of parameters costs 3.8 KB for each fiber."
-        })
-      }
-    }
-  })
-}
-
 /** `new Date()` reads the system clock, like `Date.now()`. */
 const noWallClock = {
   create: (context) => ({
@@ -48,48 +28,34 @@ const noWallClock = {
   })
 }
 
-/** The members of Effect's values that only one version has, and the module of `src/edition` that reads them. */
-const editionMembers = Object.entries({
-  Clocks: /^(unsafeCurrentTime\w+|(current|monotonic)Time\w+Unsafe)$/,
-  Fibers:
-    /^(unsafePoll|pollUnsafe|(unsafeI|i)nterruptAsFork|interruptUnsafe|getFiberRef|inheritAll|currentSpan|currentContext)$/,
-  Metrics: /^(unsafe(Update|Modify)|(update|modify)Unsafe)$/
-})
+/** The functions of Effect that `src/fibers` replaces, and their replacements. Few tests would notice the difference. */
+const replacements = {
+  ...Object.fromEntries(
+    ["callback", "forever", "forkChild", "forkDetach", "forkIn", "forkScoped", "yieldNow"]
+      .map((name) => [`Effect.${name}`, `Microtask.${name}`])
+  ),
+  ...Object.fromEntries(
+    ["make", "bounded", "unbounded", "dropping", "sliding"].map((name) => [`Queue.${name}`, "Microtask.queue"])
+  ),
+  "Deferred.await": "Microtask.awaitDeferred",
+  "Latch.make": "Microtask.Latch",
+  "Latch.makeUnsafe": "Microtask.Latch",
+  "Effect.logWarning": "ObservedLog.warning",
+  "Effect.logError": "ObservedLog.error",
+  "Duration.toMillis": "clampedMillis",
+  "Duration.toSeconds": "clampedSeconds",
+  "Layer.build": "buildFresh"
+}
 
-const nameOf = (node) => node.type === "MemberExpression" ? node.property.name : node.name
-
-/** The compiler finds most of these in the other edition, but not those of a value with a wide type. */
-const sameInBothEditions = {
-  create: (context) => {
-    const report = (node, module) =>
-      context.report({ node, message: `This differs between Effect 3 and Effect 4. Use src/edition/${module}.ts.` })
-    /** The variables that are tested as an Either, and the uses of members with the names of its sides. */
-    const [eithers, sides] = [new Set(), []]
-    return {
-      MemberExpression(node) {
-        const { object, property: { name = "" } } = node
-        if (node.computed || /^[A-Z]/.test(object.name ?? "")) return // a module
-        const [module] = editionMembers.find(([, members]) => members.test(name)) ?? []
-        if (module !== undefined) report(node, module)
-        if (name === "left" || name === "right") sides.push(node)
-      },
-      CallExpression({ arguments: [first], callee }) {
-        if (callee.object?.name === "Either" && /^is(Left|Right)$/.test(callee.property.name)) eithers.add(first?.name)
-      },
-      BinaryExpression({ left, right }) {
-        if (left.type !== "MemberExpression" || left.property.name !== "_tag") return
-        if (right.value === "Right") report(left, "Sides")
-        if (nameOf(left.object) === "cause" && ["Fail", "Die", "Interrupt", "Empty"].includes(right.value)) {
-          report(left, "Causes")
-        }
-      },
-      "Program:exit"() {
-        for (const node of sides) {
-          if (node.object.name !== undefined && eithers.has(node.object.name)) report(node, "Sides")
-        }
+const useFibers = {
+  create: (context) => ({
+    MemberExpression(node) {
+      const replacement = replacements[`${node.object.name}.${node.property.name}`]
+      if (replacement !== undefined) {
+        context.report({ node, message: `Use ${replacement} of src/fibers, which says why.` })
       }
     }
-  }
+  })
 }
 
 /** The names by which code could learn that it runs in a check or on a TestClock. */
@@ -123,9 +89,8 @@ export default {
   meta: { name: "house" },
   rules: {
     "no-spread-push": noSpreadPush,
-    "async-takes-resume": asyncTakesResume,
     "no-asking-for-mode": noAskingForMode,
     "no-wall-clock": noWallClock,
-    "same-in-both-editions": sameInBothEditions
+    "use-fibers": useFibers
   }
 }

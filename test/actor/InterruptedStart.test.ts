@@ -4,7 +4,6 @@ import { benign } from "synod/core/Choice"
 import { random } from "synod/lab/testing/internal/Order"
 import { perform } from "synod/lab/testing/internal/perform"
 import { describe, expect, it } from "vitest"
-import * as OldEffect from "../old/Effect.js"
 
 class Ping extends Actor.Message("Ping") {}
 type Session = Actor.Behavior<Ping, never, never>
@@ -30,7 +29,8 @@ const remainsOf = (start: Start) =>
       hasBegun = true
       return start(sessionOf(() => Effect.never))
     }))
-    yield* OldEffect.iterate(0, { while: () => !hasBegun, body: () => Effect.as(Effect.yieldNow, 0) })
+    const isWaiting = () => !hasBegun
+    while (isWaiting()) yield* Effect.yieldNow
     yield* Fiber.interrupt(fiber)
     const { tree } = yield* ActorSystem.ActorSystem
     return (yield* tree).map(({ address }) => address.path)

@@ -3,13 +3,11 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import * as FiberRef from "effect/FiberRef"
 import * as Schema from "effect/Schema"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Self } from "synod/actor/Self"
-import * as OldFiberRef from "../../src/old/FiberRef.js"
 import { adjust } from "../virtualTime.js"
 import { failureOf, isDone, listen, local, pass, settle } from "./instances.js"
 
@@ -141,25 +139,6 @@ describe("interrupting a running ask", () => {
       expect(failureOf(yield* Effect.exit(ActorRef.ask(dying, new Work())))).toMatchObject({ _tag: "ActorTerminated" })
       expect(yield* ActorSystem.await(dying)).toMatchObject({ reason: { _tag: "Failed" } })
     }).pipe(Effect.scoped, local))
-
-  // a reference of Effect 4 stays in its fiber
-  it.effect.skipIf("forkChild" in Effect)(
-    "a FiberRef that is set inside of `interruptible` returns to the handler",
-    () =>
-      Effect.gen(function*() {
-        const colour = OldFiberRef.unsafeMake("none")
-        const painter = yield* ActorSystem.spawn(
-          Actor.make("painter", { messages: [Count], initial: () => 0 }).on({
-            Count: (n) =>
-              Effect.andThen(
-                Actor.interruptible(FiberRef.update(colour, (old) => `${old}!`)),
-                Effect.map(colour, (now) => Actor.reply(now.length, n))
-              )
-          })
-        )
-        expect(yield* ActorRef.ask(painter, new Count())).toBe("none!".length)
-      }).pipe(Effect.scoped, local)
-  )
 
   it.effect("only the marked part is interrupted: earlier effects remain, and later ones do not run", () =>
     Effect.gen(function*() {

@@ -11,9 +11,9 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Cell } from "synod/actor/internal/Cell"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import * as OldSupervisor from "../old/Supervisor.js"
 import { property } from "../properties.js"
 import { scaled } from "../scale.js"
+import { tracker } from "../supervisors.js"
 import { type Machine, machine } from "../time/machine.js"
 import { crash, Do, hold, isDone, listen, local, pass, settle, type Step, type Words } from "./instances.js"
 
@@ -83,7 +83,7 @@ const story = (
     return { journal, events: events.map(({ _tag }) => _tag), letters: letters.map(({ reason }) => reason) }
   }).pipe(Effect.scoped, local, Effect.provideService(Clock.Clock, time.clock), Effect.provide(Logger.layer([])))
 
-// the TestClock of Effect 4 brings a scheduler, under which each actor starts with a fiber
+// the TestClock brings a scheduler, under which each actor starts with a fiber
 describe("the fiber of an actor", () => {
   property.live("can start with the first Effect without any visible difference", [
     FastCheck.array(FastCheck.constantFrom(...commands), { maxLength: 5 }),
@@ -93,7 +93,7 @@ describe("the fiber of an actor", () => {
   ], ([given, supervision, drain, first]) =>
     Effect.gen(function*() {
       const told = Effect.suspend(() => story(given, { supervision, drain, shutdown: 400 }, first, machine()))
-      expect(yield* told).toEqual(yield* Effect.withSupervisor(told, yield* OldSupervisor.track))
+      expect(yield* told).toEqual(yield* Effect.withSupervisor(told, tracker()))
     }), { fastCheck: { numRuns: scaled(20, 60) } })
 
   it.live("starts with the first Effect, or with the actor if a Supervisor observes it", () =>
@@ -106,7 +106,7 @@ describe("the fiber of an actor", () => {
         })
       expect(yield* hasFiberAfter((n) => n + 1)).toBe(false)
       expect(yield* hasFiberAfter((n) => Effect.sync(() => n))).toBe(true)
-      expect(hasFiber(yield* Effect.withSupervisor(ActorSystem.spawn(behaviorOf()), yield* OldSupervisor.track))).toBe(
+      expect(hasFiber(yield* Effect.withSupervisor(ActorSystem.spawn(behaviorOf()), tracker()))).toBe(
         true
       )
     }).pipe(local))

@@ -12,7 +12,6 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import * as OldFiberRef from "../../src/old/FiberRef.js"
 import {
   Count,
   crash,
@@ -101,9 +100,9 @@ describe("the lifecycle of an actor and its resources", () => {
       expect(journal).toEqual(["cut", "-a.1", "+a.2"])
     }).pipe(local))
 
-  it.effect("the requirements and FiberRefs of the spawner are available after every restart, in handlers, effects and hooks", () => {
+  it.effect("the requirements and references of the spawner are available after every restart, in handlers, effects and hooks", () => {
     class Depth extends Context.Service<Depth, number>()("test/Depth") {}
-    const colour = OldFiberRef.unsafeMake("none")
+    const colour = Context.Reference("test/Colour", { defaultValue: () => "none" })
     class Look extends Actor.Request("Look", { success: Schema.String }) {}
     class Fall extends Actor.Message("Fall") {}
     return Effect.gen(function*() {

@@ -3,13 +3,13 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Metric from "effect/Metric"
 import * as Schedule from "effect/Schedule"
 import * as ActorMetrics from "synod/actor/ActorMetrics"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
 import * as NodeId from "synod/core/NodeId"
-import * as OldMetric from "../old/Metric.js"
 import { crash, Do, local, pass, Say, scribe, settle } from "./instances.js"
 
 const { tell } = ActorRef
@@ -58,12 +58,10 @@ describe("observing a system", () => {
     Effect.gen(function*() {
       const read = (name: string) =>
         Effect.map(
-          OldMetric.snapshot,
-          (pairs) =>
-            pairs.flatMap(({ metricKey, metricState }) =>
-              metricKey.name === name && metricKey.tags.some(({ value }) => value === "measured")
-                ? [metricState]
-                : []
+          Metric.snapshot,
+          (all) =>
+            all.filter(({ attributes, id }) => id === name && attributes?.["node"] === "measured").map(({ state }) =>
+              state
             )
         )
       const ref = yield* ActorSystem.spawn(scribe([], "a"))

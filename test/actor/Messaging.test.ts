@@ -34,12 +34,14 @@ const local = <A, E>(program: Effect.Effect<A, E, ActorSystem.ActorSystem | Scop
 describe("messaging", () => {
   it.effect("law 1: a receiver handles the messages of one sender in the order of sending, with plain and effectful handlers", () =>
     local(Effect.gen(function*() {
-      const plans = FastCheck.sample(
-        FastCheck.array(FastCheck.tuple(FastCheck.nat(3), FastCheck.boolean()), { maxLength: 60 }),
-        {
-          numRuns: scaled(40),
-          seed: 7
-        }
+      const plans = yield* Effect.promise(() =>
+        FastCheck.sample(
+          FastCheck.array(FastCheck.tuple(FastCheck.nat(3), FastCheck.boolean()), { maxLength: 60 }),
+          {
+            numRuns: scaled(40),
+            seed: 7
+          }
+        )
       )
       for (const plan of plans) {
         const seen: Array<Item> = []
@@ -254,7 +256,7 @@ describe("messaging", () => {
       const senders: Array<Fiber.Fiber<void>> = []
       for (let n = 0; n < 8; n++) {
         senders.push(
-          yield* Effect.forkChild(Effect.tap(ActorRef.tell(actor, new Item({ from: n, n })), () => sent.push(n)))
+          yield* Effect.forkChild(Effect.map(ActorRef.tell(actor, new Item({ from: n, n })), () => sent.push(n)))
         )
         yield* settle
       }
@@ -287,7 +289,7 @@ describe("messaging", () => {
       ActorRef.unsafeTell(actor, new Gate())
       const senders: Array<Fiber.Fiber<void>> = []
       for (let n = 0; n < 8; n++) {
-        const sent = Effect.tap(ActorRef.tell(actor, new Item({ from: 0, n })), () => {
+        const sent = Effect.map(ActorRef.tell(actor, new Item({ from: 0, n })), () => {
           most = Math.max(most, waiting())
         })
         senders.push(yield* Effect.forkChild(sent))

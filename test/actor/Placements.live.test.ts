@@ -27,7 +27,6 @@ import * as Topic from "synod/actor/Topic"
 import * as Network from "synod/network/Network"
 import { a, b, freePort, tcp } from "../network/support.js"
 import { quick } from "../network/tcpSupport.js"
-import * as OldStream from "../old/Stream.js"
 import { isDone } from "./instances.js"
 import { reasonOf, told } from "./remoteSupport.js"
 import * as S from "./subject.fixture.mjs"
@@ -331,7 +330,7 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
     const ref = yield* spawn()
     const endless = ActorRef.stream(ref, new S.Numbers({ to: 1e9, fails: false }))
     yield* Effect.scoped(Effect.gen(function*() {
-      expect([...yield* Effect.flatten(OldStream.toPull(endless))][0]).toBe(1)
+      expect([...yield* Effect.flatten(Stream.toPull(endless))][0]).toBe(1)
       yield* Effect.delay(arrived, 20)
       expect(yield* ask(ref, new S.Produced())).toBeLessThanOrEqual(128)
     }))

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -17,9 +17,8 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import { Dispatcher, type Turns } from "synod/actor/Dispatcher"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import * as Clocks from "synod/time/Clocks"
 import { vi } from "vitest"
-import * as OldClock from "../old/Clock.js"
-import * as OldEffect from "../old/Effect.js"
 import { listen, pass as passOnTestClock, settle } from "./instances.js"
 
 const poison = vi.hoisted(() => {
@@ -32,7 +31,7 @@ const poison = vi.hoisted(() => {
   const record = (what: string) => {
     const caller = new Error().stack?.split("\n")[3] ?? ""
     const file = /\/((?:src|test)\/[\w/.]+\.[jt]s|node_modules\/[@\w/-]+)/.exec(caller)?.[1]
-    // in the edition for Effect 4 a stack names the compiled file
+    // a stack may name the compiled file
     calls.push(`${what} from ${file?.replace(/\.js$/, ".ts") ?? caller.trim()}`)
   }
   const replace = (holder: object, name: string, answer?: () => unknown) =>
@@ -69,7 +68,8 @@ type Words = Say | Fall | Tick | Ended | Get | Never
 /** The scenario runs on another clock: see `onPlainClock`. */
 let testClock: Clock.Clock
 
-const pass: typeof passOnTestClock = (duration) => OldEffect.withClock(passOnTestClock(duration), testClock)
+const pass: typeof passOnTestClock = (duration) =>
+  Effect.provideService(passOnTestClock(duration), Clock.Clock, testClock)
 
 /** A scenario with every feature that uses time. Its output depends only on the Effect Clock. */
 const scenario = Effect.gen(function*() {
@@ -83,7 +83,7 @@ const scenario = Effect.gen(function*() {
     initial: (self: Self<Words>) =>
       Effect.gen(function*() {
         instance++
-        const now = yield* OldEffect.clockWith((clock) => clock.currentTimeMillis)
+        const now = yield* Clock.currentTimeMillis
         journal.push(`start ${instance} at ${now}`)
         yield* Effect.addFinalizer(() => Effect.sync(() => journal.push("released")))
         const ref = yield* Effect.orDie(self.spawn(child))
@@ -98,7 +98,7 @@ const scenario = Effect.gen(function*() {
       throw new Error("fell")
     },
     Tick: (n, { of }) =>
-      Effect.map(OldEffect.clockWith((clock) => clock.currentTimeMillis), (now) => {
+      Effect.map(Clock.currentTimeMillis, (now) => {
         journal.push(`${of} at ${now}`)
         return n
       }),
@@ -201,16 +201,17 @@ const ownTurns: Turns = {
  * real timer, because a test that waits for it cannot move the time.
  */
 const onPlainClock = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
-  OldEffect.clockWith((clock) => {
+  Effect.clockWith((clock) => {
     testClock = clock
-    return OldEffect.withClock(effect, {
-      [OldClock.ClockTypeId]: OldClock.ClockTypeId,
-      currentTimeMillis: clock.currentTimeMillis,
-      currentTimeNanos: clock.currentTimeNanos,
-      unsafeCurrentTimeMillis: () => clock.unsafeCurrentTimeMillis(),
-      unsafeCurrentTimeNanos: () => clock.unsafeCurrentTimeNanos(),
-      sleep: (duration) => clock.sleep(duration)
-    })
+    return Effect.provideService(
+      effect,
+      Clock.Clock,
+      Clocks.make(
+        () => clock.currentTimeMillisUnsafe(),
+        () => clock.monotonicTimeNanosUnsafe(),
+        (duration) => clock.sleep(duration)
+      )
+    )
   })
 
 const run = (turns?: Turns) =>
@@ -244,7 +245,7 @@ describe("law 57: the runtime never reads the real clock or real randomness", ()
       ])
       // Effect's live Clock reads the replaced clock
       poison.calls.length = 0
-      yield* OldClock.make().currentTimeMillis
+      yield* Clock.Clock.defaultValue().currentTimeMillis
       expect(poison.calls).toEqual([expect.stringMatching(/^now from node_modules\/effect\//)])
       // and the runtime does not read a clock or randomness through Effect's live services
       expect(calls).not.toContain(poison.calls[0])

@@ -179,7 +179,7 @@ describe("listings", () => {
   })
 })
 
-// under the TestClock of Effect 4 each termination would have a turn of its own
+// under the TestClock each termination would have a turn of its own
 it.live("a reader of a long listing does not get a copy of it for each termination", () =>
   Effect.gen(function*() {
     const spawn = Effect.tap(ActorSystem.spawn(scribe([], "a")), (ref) => Receptionist.register(scribes, ref))

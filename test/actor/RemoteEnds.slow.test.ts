@@ -10,7 +10,6 @@ import * as TestClock from "effect/testing/TestClock"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import type * as Network from "synod/network/Network"
-import * as OldStream from "../old/Stream.js"
 import { isDone, settle } from "./instances.js"
 import { a, Add, b, counter, letters, memory, sent, system, told, Total } from "./remoteSupport.js"
 
@@ -43,9 +42,9 @@ const stage = Effect.gen(function*() {
 /** Reads the first batch of a stream, and the rest after `meanwhile`. Returns how the stream ends. */
 const readAround = (ref: ActorRef.ActorRef<Numbers>, meanwhile: Effect.Effect<unknown>) =>
   Effect.gen(function*() {
-    const pull = yield* OldStream.toPull(ActorRef.stream(ref, new Numbers()))
+    const pull = yield* Stream.toPull(ActorRef.stream(ref, new Numbers()))
     yield* Effect.andThen(pull, meanwhile)
-    return told(yield* Effect.exit(Effect.forever(Effect.mapError(pull, (error) => error.value))))
+    return told(yield* Effect.exit(Effect.forever(pull)))
   })
 
 it.effect("law 66: a stream of a lost session ends with NodeLost, also if it is read after the return", () =>

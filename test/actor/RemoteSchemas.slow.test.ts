@@ -10,7 +10,6 @@ import * as Router from "synod/actor/Router"
 import * as FaultInjection from "synod/network/FaultInjection"
 import type * as Network from "synod/network/Network"
 import { logged } from "../network/logged.js"
-import * as OldSchema from "../old/Schema.js"
 import { settle } from "./instances.js"
 import { a, b, letters, memory, Note, type System, system, told } from "./remoteSupport.js"
 
@@ -38,7 +37,7 @@ const before = () => {
 
 /** The account in the next release. */
 const after = () => {
-  class Balance extends OldSchema.TaggedRequest<Balance>()("Balance", {
+  class Balance extends Actor.Request("Balance", {
     payload: { note: Schema.optional(Schema.String), currency: Schema.String },
     success: Schema.Struct({ cents: Schema.Int, amount: Schema.Int }),
     failure: Schema.Struct({ why: Schema.String, code: Schema.Number })

@@ -11,7 +11,6 @@ import * as Receptionist from "synod/actor/Receptionist"
 import * as Router from "synod/actor/Router"
 import type { Self } from "synod/actor/Self"
 import { logged } from "../network/logged.js"
-import * as OldRandom from "../old/Random.js"
 import { failureOf, isDone, listen, local, pass, settle } from "./instances.js"
 
 const { ask, tell, unsafeTell } = ActorRef
@@ -109,7 +108,7 @@ describe("routers", () => {
         Effect.gen(function*() {
           const pool = yield* Router.pool(worker([]), { size: 3, strategy: "random" })
           return yield* Effect.forEach(keys, (id) => ask(pool, new Who({ id })))
-        }).pipe(Effect.provideService(Random.Random, OldRandom.make(seed)))
+        }).pipe(Random.withSeed(seed))
       const names = yield* run("one")
       for (const count of jobsOf(names).values()) expect(count).toBeGreaterThan(60)
       expect(yield* run("one")).toEqual(names)

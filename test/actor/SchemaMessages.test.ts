@@ -9,19 +9,16 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import * as OldSchema from "../old/Schema.js"
 import { failureOf, listen, local, settle } from "./instances.js"
 
 class Deposit extends Schema.TaggedClass<Deposit>()("Deposit", { amount: Schema.Int }) {}
 class Poor extends Schema.TaggedError<Poor>()("Poor", { missing: Schema.Int }) {}
-class Withdraw extends OldSchema.TaggedRequest<Withdraw>()("Withdraw", {
+class Withdraw extends Actor.Request("Withdraw", {
   payload: { amount: Schema.Int, how: Schema.Literals(["plain", "effect", "later"]) },
   success: Schema.Int,
   failure: Poor
 }) {}
-class Break
-  extends OldSchema.TaggedRequest<Break>()("Break", { payload: {}, success: Schema.Int, failure: Schema.Never })
-{}
+class Break extends Actor.Request("Break", { payload: {}, success: Schema.Int, failure: Schema.Never }) {}
 class Settle extends Actor.Message("Settle") {}
 type Words = Deposit | Withdraw | Break | Settle
 
@@ -51,7 +48,7 @@ const bank = (owed: Array<Withdraw> = []) =>
   }))
 const withdraw = (amount: number, how: Withdraw["how"]) => new Withdraw({ amount, how })
 
-describe("messages made by Schema.TaggedClass and Schema.TaggedRequest", () => {
+describe("messages made by Schema.TaggedClass", () => {
   it.effect("can be told and asked; a declared failure answers the asker and does not change the actor's state", () =>
     Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(bank())

@@ -1,6 +1,6 @@
 /**
  * Handlers on the short path, compared with their twins in a system with tracing, which run every step in the fiber.
- * They wait for turns and not for time, because the TestClock of Effect 4 has a scheduler that turns the path off.
+ * They wait for turns and not for time, because the TestClock has a scheduler that turns the path off.
  */
 import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
@@ -23,9 +23,9 @@ import * as Supervision from "synod/actor/Supervision"
 import { Deterministic } from "synod/testing"
 import { vi } from "vitest"
 import { interrupt } from "../../src/fibers/resumption.js"
-import * as OldSupervisor from "../old/Supervisor.js"
 import { property } from "../properties.js"
 import { scaled } from "../scale.js"
+import { tracker } from "../supervisors.js"
 import { turn } from "../virtualTime.js"
 import { Count, Do, hold, listen, local, Say, scribe, settle, type Step } from "./instances.js"
 
@@ -194,7 +194,7 @@ describe("the short path", () => {
       )
       expect(yield* local(run)).toBe(false)
       expect(yield* traced(run)).toBe(true)
-      expect(yield* Effect.withSupervisor(local(run), yield* OldSupervisor.track)).toBe(true)
+      expect(yield* Effect.withSupervisor(local(run), tracker())).toBe(true)
     }))
 
   it.live("runs in some schedules of a simulation, and the fiber in others", () =>

@@ -9,7 +9,7 @@ import * as Scope from "effect/Scope"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
-import * as OldLogger from "../old/Logger.js"
+import * as Logger from "../old/Logger.js"
 import { crash, Do, isDone, listen, local, pass, type Ref, Say, scribe, settle } from "./instances.js"
 
 const { tell, unsafeTell } = ActorRef
@@ -151,7 +151,7 @@ describe("stop", () => {
 
   it.effect("law 45: an uninterruptible handler and a finalizer that does not end are abandoned with a warning", () => {
     const lines: Array<string> = []
-    const logger = OldLogger.make(({ logLevel, message }) => lines.push(`${logLevel.label} ${String(message)}`))
+    const logger = Logger.make(({ logLevel, message }) => lines.push(`${logLevel.toUpperCase()} ${String(message)}`))
     return Effect.gen(function*() {
       const behavior = scribe([], "a", { initial: () => Effect.as(Effect.addFinalizer(() => Effect.never), 0) })
       const ref = yield* ActorSystem.spawn(behavior, { name: "a", shutdown: "1 second" })

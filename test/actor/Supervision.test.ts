@@ -1,11 +1,12 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as HashMap from "effect/HashMap"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Ref from "effect/Ref"
+import * as References from "effect/References"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as FastCheck from "fast-check"
@@ -14,9 +15,6 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import * as Supervision from "synod/actor/Supervision"
-import * as OldLogger from "../old/Logger.js"
-import * as OldSchedule from "../old/Schedule.js"
-import * as OldTestClock from "../old/TestClock.js"
 import { property } from "../properties.js"
 import { scaled } from "../scale.js"
 import { adjust } from "../virtualTime.js"
@@ -306,11 +304,11 @@ describe("backoff", () => {
   const lives = (backoff: Supervision.Backoff, crashing: () => boolean, intensity = 1_000) =>
     Effect.gen(function*() {
       const began: Array<number> = []
-      const clock = yield* OldTestClock.testClock()
+      const clock = yield* Clock.Clock
       const behavior = scribe([], "a", {
         initial: (_, self) =>
           Effect.sync(() => {
-            began.push(clock.unsafeCurrentTimeMillis())
+            began.push(clock.currentTimeMillisUnsafe())
             if (crashing()) unsafeTell(self.ref, crash())
             return 0
           })
@@ -352,10 +350,9 @@ describe("backoff", () => {
   it.effect("law 20: the Schedule receives the cause, and its end stops the actor", () =>
     Effect.gen(function*() {
       const heard: Array<string> = []
-      const backoff = Schedule.recurs(2).pipe(
-        OldSchedule.tapInput((cause: Cause.Cause<unknown>) =>
-          Effect.sync(() => void heard.push(Cause.pretty(cause).split("\n")[0]!))
-        )
+      const backoff = Schedule.while(
+        Schedule.forever,
+        ({ input }) => Effect.sync(() => heard.push(Cause.pretty(input).split("\n")[0]!) <= 2)
       )
       const { began, ref } = yield* lives(backoff, () => true)
       expect(yield* ActorSystem.await(ref)).toMatchObject({ reason: { _tag: "Failed" } })
@@ -460,8 +457,8 @@ describe("what the spawner and the log receive", () => {
 
   it.effect("law 26: each crash causes one event and one log line, with cause, path and number of starts", () => {
     const lines: Array<string> = []
-    const logger = OldLogger.make(({ annotations, cause }) => {
-      const of = (key: string) => String(HashMap.getUnsafe(annotations, key))
+    const logger = Logger.make(({ cause, fiber }) => {
+      const of = (key: string) => String(fiber.getRef(References.CurrentLogAnnotations)[key])
       lines.push(`${of("outcome")} ${of("actor")} ${of("life")} ${Cause.pretty(cause).split("\n")[0]}`)
     })
     return Effect.gen(function*() {

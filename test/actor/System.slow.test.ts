@@ -14,21 +14,21 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Dispatcher from "synod/actor/Dispatcher"
 import * as Mailbox from "synod/actor/Mailbox"
 import * as NodeId from "synod/core/NodeId"
-import * as OldSupervisor from "../old/Supervisor.js"
+import { tracker } from "../supervisors.js"
 import { Count, Do, failureOf, hold, isDone, local, pass, Say, scribe, settle } from "./instances.js"
 
 class Hop extends Actor.Message("Hop", {}) {}
 class Pause extends Actor.Message("Pause", {}) {}
 class Ping extends Actor.Request("Ping", { success: Schema.Number }) {}
 
-/** The TestClock of Effect 4 brings a scheduler that gives each task a turn of the event loop. */
+/** The TestClock brings a scheduler that gives each task a turn of the event loop. */
 const withoutTestScheduler = Effect.provideService(Scheduler.Scheduler, Scheduler.Scheduler.defaultValue())
 
 describe("closing the system", () => {
   it.effect("law 47: leaves no fiber, timer or listener, with 1,000 busy actors, in a limited number of event loop turns", () =>
     Effect.gen(function*() {
       const before = process.getActiveResourcesInfo()
-      const track = yield* OldSupervisor.track
+      const track = tracker()
       const turns = yield* Effect.gen(function*() {
         const scope = yield* Scope.make()
         // on the real clock, a slow machine would need more turns
@@ -80,7 +80,7 @@ describe("closing the system", () => {
       yield* settle
       yield* settle
       const left = process.getActiveResourcesInfo()
-      expect((yield* track.value).length).toBe(0)
+      expect([...track.fibers].length).toBe(0)
       expect(turns).toBeLessThan(60)
       // timers of the test runner may end meanwhile, but no new ones may appear
       for (const one of before) if (left.includes(one)) left.splice(left.indexOf(one), 1)

@@ -91,7 +91,7 @@ describe("timers", () => {
           ref,
           new Do({
             what: (self) =>
-              Effect.andThen(Effect.sleep("5 seconds"), () => {
+              Effect.map(Effect.sleep("5 seconds"), () => {
                 if (how === "restarted") return boom()
                 for (const key of ["once", "every"]) {
                   if (how === "cancelled") self.timers.cancel(key)

@@ -7,7 +7,6 @@ import * as Tracer from "effect/Tracer"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
-import * as OldTracer from "../old/Tracer.js"
 import { settle } from "./instances.js"
 
 class Plain extends Actor.Message("Plain", { hops: Schema.Int }) {}
@@ -19,8 +18,8 @@ type Words = Plain | Effectful | Get
 const recorder = () => {
   const spans: Array<string> = []
   const paths = new Map<string, string>()
-  const native = OldTracer.make({
-    span: (name, parent, context, links, startTime, kind) => {
+  const native = Tracer.make({
+    span: ({ annotations, kind, links, name, parent, startTime }) => {
       const above = Option.isSome(parent) ? `${paths.get(parent.value.spanId) ?? "?"} > ` : ""
       const spanId = `${spans.length}`
       paths.set(spanId, `${above}${name}`)
@@ -31,7 +30,7 @@ const recorder = () => {
         spanId,
         traceId: "trace",
         parent,
-        context,
+        annotations,
         status: { _tag: "Started", startTime },
         attributes: new Map(),
         links,
@@ -42,8 +41,7 @@ const recorder = () => {
         event: () => {},
         addLinks: () => {}
       }
-    },
-    context: (run) => run()
+    }
   })
   return { spans, layer: Layer.succeed(Tracer.Tracer, native) }
 }

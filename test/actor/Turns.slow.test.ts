@@ -2,9 +2,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type * as Fiber from "effect/Fiber"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
-import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Actor from "synod/actor/Actor"
@@ -13,7 +12,6 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import { Dispatcher, eventLoop, type Turns } from "synod/actor/Dispatcher"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import * as OldFiber from "../old/Fiber.js"
 import { turn } from "../virtualTime.js"
 import { deadLetters, settle } from "./support.js"
 
@@ -170,7 +168,7 @@ describe("the turn of an actor includes", () => {
         const behavior = Actor.make("found", { messages: [Ping], initial: () => 0 }).on({
           Ping: (n) =>
             Effect.sync(() => {
-              fiber = Option.getOrUndefined(OldFiber.getCurrentFiber())
+              fiber = Fiber.getCurrent()
               return n + 1
             })
         })

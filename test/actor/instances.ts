@@ -11,6 +11,7 @@ import type * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type * as DeathWatch from "synod/actor/DeathWatch"
 import type { Self } from "synod/actor/Self"
+import { onlyError } from "synod/fibers/Causes"
 import { adjust, settle } from "../virtualTime.js"
 
 export { settle }
@@ -91,6 +92,6 @@ export const isDone = <A, E>(fiber: Fiber.Fiber<A, E>): Effect.Effect<boolean> =
   Effect.map(Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())), (exit) => exit._tag === "Some")
 
 export const failureOf = <A, E>(exit: Exit.Exit<A, E>): E | undefined =>
-  Exit.isFailure(exit) && exit.cause._tag === "Fail" ? exit.cause.error : undefined
+  Exit.isFailure(exit) ? onlyError(exit.cause) : undefined
 
 export type Ref = ActorRef.ActorRef<Words>

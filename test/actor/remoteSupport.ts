@@ -14,7 +14,6 @@ import type { DeadLetter } from "synod/actor/DeadLetters"
 import type { Reason } from "synod/actor/DeathWatch"
 import * as NodeId from "synod/core/NodeId"
 import * as Network from "synod/network/Network"
-import * as OldSchema from "../old/Schema.js"
 import { settle } from "./instances.js"
 
 export const [a, b] = [NodeId.make("a"), NodeId.make("b")]
@@ -69,7 +68,7 @@ export class Wait
 export class Whisper extends Actor.Message("Whisper", { to: ActorRef.schema(diary([])), text: Schema.String }) {}
 export class Who extends Actor.Request("Who", { success: ActorRef.schema(diary([])) }) {}
 /** A class made by Schema itself, which is supported too. */
-export class Scale extends OldSchema.TaggedRequest<Scale>()("Scale", {
+export class Scale extends Actor.Request("Scale", {
   payload: { by: Schema.Int },
   success: Schema.Date,
   failure: Schema.Never

@@ -9,7 +9,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as ActorThread from "synod/actor/ActorThread"
 import { type Platform, ThreadPlatform } from "synod/actor/internal/threads/platform"
 import { serveOn } from "synod/actor/internal/threads/serve"
-import * as OldRuntime from "../old/Runtime.js"
+import { replaceServices } from "synod/fibers/settings"
 
 /** Spawns an actor on a thread. Returns its ref, the system of the thread, and an Effect that kills the thread. */
 export const onThread = (
@@ -18,7 +18,7 @@ export const onThread = (
   spawnWith = ActorSystem.spawn
 ) =>
   Effect.gen(function*() {
-    const fork = Effect.runForkWith(OldRuntime.updateContext(yield* Effect.context<never>(), () => Context.empty()))
+    const fork = Effect.runForkWith(replaceServices(yield* Effect.context<never>(), Context.empty()))
     let system: ActorSystem.ActorSystemService
     let terminate: () => void
     const initial = (self: never) =>

@@ -19,7 +19,6 @@ import * as Raft from "synod/services/Raft"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
-import * as OldRandom from "../old/Random.js"
 import { inSoak, scaled, sized } from "../scale.js"
 
 const abc = ["a", "b", "c"]
@@ -406,7 +405,7 @@ story("disks: a seeded Random accuses nobody", function*() {
     (options) =>
       Layer.provide(
         MutualExclusion.layerLamport(options),
-        Layer.suspend(() => Layer.succeed(Random.Random, OldRandom.make(1)))
+        Layer.suspend(() => Layer.effect(Random.Random, Random.withSeed(Random.Random, 1)))
       )
   )
   for (let i = 0; i < 3; i++) yield* Effect.andThen(rest, a.restart())

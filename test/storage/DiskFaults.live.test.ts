@@ -12,7 +12,6 @@ import * as Choice from "../../src/core/Choice.js"
 import * as DiskFaults from "../../src/storage/DiskFaults.js"
 import * as MemoryDisk from "../../src/storage/MemoryDisk.js"
 import { layerMemoryDisk, Storage, type StorageService } from "../../src/storage/Storage.js"
-import * as OldEffect from "../old/Effect.js"
 import { fileStorage, life, node, recovered, show, temporary, text } from "./support.js"
 
 const storages: ReadonlyArray<[string, Effect.Effect<StorageService, never, Scope.Scope>]> = [
@@ -202,16 +201,10 @@ describe("DiskFaults.layer", () => {
           const lengths: Array<number> = []
           for (let i = 0; i < 20; i++) {
             const appended = life(storage, (journal) =>
-              OldEffect.iterate(0, {
-                while: (n) => n >= 0 && n < 1_000,
-                body: (n) =>
-                  Effect.match(journal.append([]), {
-                    onFailure: () => {
-                      lengths.push(n)
-                      return -1
-                    },
-                    onSuccess: () => n + 1
-                  })
+              Effect.gen(function*() {
+                for (let n = 0; n < 1_000; n++) {
+                  if (yield* Effect.isFailure(journal.append([]))) return lengths.push(n)
+                }
               }))
             yield* Effect.ignore(appended)
           }

@@ -139,8 +139,7 @@ it.live("a start checks all of a large map after two crashes, and not before", (
     for (let i = 0; i < 2; i++) expect((yield* Effect.flip(DiskMap.engine.open(folder)))._tag).toBe("StorageCorrupt")
   }))
 
-// the command exists only as a bundle with Effect 3
-describe.skipIf("forkChild" in Effect)("synod admin check", () => {
+describe("synod admin check", () => {
   it.live.each([".log", ".pack", ".mdb"])(
     "needs no Schema to find damage in a %s",
     (ending) =>

@@ -1,15 +1,14 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as FastCheck from "fast-check"
 import * as fs from "node:fs"
+import { defectsOf } from "synod/fibers/Causes"
 import * as NodeId from "../../src/core/NodeId.js"
 import { type FileSystem, fileSystemOf, nodeFileSystem } from "../../src/storage/internal/FileSystem.js"
 import * as MemoryDisk from "../../src/storage/MemoryDisk.js"
 import type { StorageService } from "../../src/storage/Storage.js"
-import * as OldCause from "../old/Cause.js"
 import { scaled } from "../scale.js"
 import { cluster, fileStorage, life, node, recovered, show, temporary, text } from "./support.js"
 
@@ -168,7 +167,7 @@ for (const [name, make] of storages) {
             yield* journal.append([text("5")])
             expect(journal.size()).toBeGreaterThan(0)
             const defect = yield* Effect.exit(journal.checkpoint(text("?"), 9))
-            expect(Exit.isFailure(defect) && Option.getOrThrow(OldCause.dieOption(defect.cause))).toBeInstanceOf(
+            expect(Exit.isFailure(defect) && defectsOf(defect.cause)[0]).toBeInstanceOf(
               RangeError
             )
           }))
@@ -217,7 +216,7 @@ for (const [name, make] of storages) {
               throw new Error("no more pieces")
             }
             const defect = yield* Effect.exit(journal.checkpoint(failing(), 2))
-            expect(Exit.isFailure(defect) && Option.getOrThrow(OldCause.dieOption(defect.cause))).toMatchObject({
+            expect(Exit.isFailure(defect) && defectsOf(defect.cause)[0]).toMatchObject({
               message: "no more pieces"
             })
             const endless = function*(): Generator<Uint8Array> {

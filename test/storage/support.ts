@@ -32,12 +32,11 @@ export const recovered = (storage: StorageService) => life(storage, (journal) =>
 
 const root = fileURLToPath(new URL("../..", import.meta.url))
 
-/**
- * Writes a program for a child process, which imports `./storage/...`. Its code must be valid in both editions. Import
- * Effect on the first line of the string: the copy for Effect 4 redirects an import that begins a line of the file.
- */
+/** Writes a program for a child process, which imports `./storage/...`. */
 export const writeProgram = (folder: string, name: string, code: string): void => {
-  for (const part of ["core", "edition", "storage"]) fs.symlinkSync(`${root}/build/src/${part}`, `${folder}/${part}`)
+  for (const part of ["core", "fibers", "time", "storage"]) {
+    fs.symlinkSync(`${root}/build/src/${part}`, `${folder}/${part}`)
+  }
   fs.writeFileSync(`${folder}/package.json`, `{ "type": "module" }`)
   fs.writeFileSync(`${folder}/${name}`, code)
   fs.symlinkSync(packages, `${folder}/node_modules`)

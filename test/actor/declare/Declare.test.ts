@@ -4,7 +4,6 @@ import { fileURLToPath } from "node:url"
 import { runInNewContext } from "node:vm"
 import * as Synod from "synod"
 import { Actor, DurableActor } from "synod/declare"
-import { edition } from "synod/network/codec/tree/Schemas"
 import { expect, it } from "vitest"
 
 const typeOf = (messages, rest?) => DurableActor.make("T", { messages, state: Schema.Int, initial: () => 0, ...rest })
@@ -32,7 +31,7 @@ it("runs in a bundle without Node.js, the runtime, or code from strings", () => 
   })
   expect(
     Object.keys(metafile.inputs).filter((file) =>
-      !/node_modules|src\/(actor\/declare|declare|edition)|stdin/.test(file)
+      !/node_modules|src\/(actor\/declare|declare|network\/codec\/tree)|stdin/.test(file)
     )
   )
     .toEqual([])
@@ -68,14 +67,6 @@ it("refuses what must not or cannot be exposed", () => {
   expect(DurableActor.expose(type, {})).toMatchObject({ messages: new Map(), event: undefined })
   expect(() => answerOf(Schema.Struct({ all: Schema.Array(Schema.instanceOf(WeakMap)) })))
     .toThrow(/success of Q has no JSON form at all\.\*/)
-})
-
-it.runIf(edition === 3)("refuses what JSON would change", () => {
-  const { BigIntFromSelf, DateFromSelf, Int, NullishOr, UndefinedOr } = Schema
-  for (const schema of [BigIntFromSelf, DateFromSelf, Schema.Array(UndefinedOr(Int)), NullishOr(Int)]) {
-    expect(() => answerOf(schema)).toThrow(/no JSON form/)
-  }
-  expect(() => answerOf(Schema.Array(Schema.Union([Schema.String, Schema.Number]))).encode([NaN])).toThrow(/NaN/)
 })
 
 it("reads each value as it was written", () => {

@@ -1,7 +1,6 @@
-/** The Schemas of a request in Effect's own APIs. This file also compiles, as does its twin for Effect 4. */
 import { Effect, Layer, Schema } from "effect"
-import { HttpServer } from "effect/http"
-import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
+import { HttpRouter, HttpServer } from "effect/http"
+import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
 import { Rpc, RpcGroup, RpcTest } from "effect/rpc"
 import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
 import { expect, it } from "vitest"
@@ -48,16 +47,24 @@ it("an Rpc has the Schemas of a request", async () => {
 })
 
 it("an endpoint of HttpApi has the Schemas of a request", async () => {
-  const endpoint = HttpApiEndpoint.post("add", "/add")
-    .setPayload(Add.schema).addSuccess(Add.success).addError(Add.failure, { status: 409 })
+  const endpoint = HttpApiEndpoint.post("add", "/add", {
+    payload: Add.schema,
+    success: Add.success,
+    error: Add.failure.pipe(HttpApiSchema.status(409))
+  })
   const api = HttpApi.make("api").add(HttpApiGroup.make("counter").add(endpoint))
   const group = HttpApiBuilder.group(
     api,
     "counter",
     (handlers) => handlers.handle("add", ({ payload }) => add(payload))
   )
-  const { dispose, handler } = HttpApiBuilder.toWebHandler(
-    Layer.merge(HttpApiBuilder.api(api).pipe(Layer.provide(group), Layer.provide(actors)), HttpServer.layerContext)
+  const { dispose, handler } = HttpRouter.toWebHandler(
+    HttpApiBuilder.layer(api).pipe(
+      Layer.provide(group),
+      Layer.provideMerge(actors),
+      Layer.provide(HttpServer.layerServices)
+    ),
+    { disableLogger: true }
   )
   const post = async (by: number) => {
     const init = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ by }) }

@@ -1,4 +1,4 @@
-/** The deterministic runtime is as useful on Effect 4, whose fibers start and resume each other without a scheduler. */
+/** The deterministic runtime finds races, although fibers start and resume each other without a scheduler. */
 import { expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
@@ -7,7 +7,7 @@ import * as Exit from "effect/Exit"
 import * as Queue from "effect/Queue"
 import * as Semaphore from "effect/Semaphore"
 import { Deterministic } from "synod/testing"
-import * as planted from "../lab/testing/planted.js"
+import * as planted from "./planted.js"
 
 /** Assumes that the first branch starts first. */
 const firstBranch = Effect.suspend(() => {

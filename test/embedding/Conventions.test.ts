@@ -1,4 +1,4 @@
-/** What a program in plain Effect 4 expects. */
+/** What a program on Effect expects of layers and metrics. */
 import { expect, it } from "@effect/vitest"
 import { Cron, Effect, Layer, Metric } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
