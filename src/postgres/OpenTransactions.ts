@@ -1,4 +1,4 @@
-/** In Effect 4 each client has a key of its own for its transaction. */
+/** Finds the open transactions of a fiber. Each client has a key of its own for its transaction. */
 import * as Context from "effect/Context"
 import type { SqlClient } from "effect/sql/SqlClient"
 
@@ -13,10 +13,10 @@ export const isOpen = (context: Context.Context<never>): boolean => {
   return key !== undefined && Context.getOrUndefined(context, key) !== undefined
 }
 
-/** In Effect 3, the statements of every client join the open transaction. */
+/** Whether the statements of this client join an open transaction. */
 export const isOpenOn = (sql: SqlClient, context: Context.Context<never>): boolean =>
   Context.getOrUndefined(context, sql.transactionService) !== undefined
 
-/** Whether an activity has the annotation `ClusterSchema.WithTransaction`, which only Effect 4 has. */
+/** Whether an activity has the annotation `ClusterSchema.WithTransaction`. */
 export const wantsTransaction = ({ annotations }: { readonly annotations: Context.Context<never> }): boolean =>
   Context.getOrUndefined(annotations, WithTransaction) === true

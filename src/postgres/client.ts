@@ -13,7 +13,6 @@ import * as Redacted from "effect/Redacted"
 import * as SqlClient from "effect/sql/SqlClient"
 import type { Connection, Row } from "effect/sql/SqlConnection"
 import { SqlError, UnknownError } from "effect/sql/SqlError"
-import type { Statement } from "effect/sql/Statement"
 import { connect } from "node:net"
 import type { Duplex } from "node:stream"
 import type * as Pg from "pg"
@@ -139,9 +138,6 @@ export const execute = (
   text: string,
   values: ReadonlyArray<unknown> = []
 ): Effect.Effect<Rows, SqlError> => connection.executeUnprepared(text, values.map(untyped), undefined)
-
-/** Returns the rows of a statement as arrays. The server plans it anew, as it does each statement of `pg`. */
-export const unpreparedValues = (statement: Statement<object>) => statement.valuesUnprepared
 
 /** Sends two or more statements in one request, which ends at the first error. Returns the rows of each. */
 export const executeAll = (

@@ -3,7 +3,7 @@
  * several of those, such as `sslrootcert` and `PGSSLMODE`. With these layers, one URL serves your application and Synod. Tasks,
  * jobs and activities use only half of the pool, so that your requests do not wait behind them.
  *
- * This module needs the packages `@effect/sql` and `@effect/sql-pg`, so import it by its path.
+ * This module needs the package `@effect/sql-pg`, so import it by its path.
  *
  * @since 0.8.0
  */

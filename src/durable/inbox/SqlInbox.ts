@@ -1,7 +1,6 @@
 /**
  * Joins durable actors and workflows to the PostgreSQL transactions of an application. A message that you add to a transaction
- * takes effect once if that commits, and never otherwise. Background work changes your tables exactly once. On Effect 3 this
- * module needs the package `@effect/workflow`.
+ * takes effect once if that commits, and never otherwise. Background work changes your tables exactly once.
  *
  * @since 0.7.0
  */

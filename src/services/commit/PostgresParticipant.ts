@@ -5,8 +5,8 @@
  * Guarantee: prepared work survives crashes of the node and of the server, keeps its locks, and ends as the coordinator
  * decides. After a crash, the restarted node rolls back what it had prepared without promising to commit it.
  * With a synchronous standby, this includes a failover: votes and acknowledgements wait for the standby.
- * Requirements: `max_prepared_transactions` above 0, which is not PostgreSQL's default, and the package `@effect/sql`
- * with a client for PostgreSQL. Because of this package, import the module by its path.
+ * Requirements: `max_prepared_transactions` above 0, which is not PostgreSQL's default, and an `SqlClient` for
+ * PostgreSQL. Import the module by its path.
  * Connections: the work uses the pool of the client. The participant opens up to four more, which end branches.
  * Non-goals: isolation beyond that of PostgreSQL for the rows of each database.
  * Source: the PostgreSQL manual, "PREPARE TRANSACTION" and "pg_prepared_xacts".

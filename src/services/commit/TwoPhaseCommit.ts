@@ -42,7 +42,6 @@ import { clampedMillis } from "../../fibers/clamping.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import { configured } from "../../network/internal/config.js"
 import type { Network, NetworkJoinError } from "../../network/Network.js"
-import * as OldEffect from "../../old/Effect.js"
 import type { Storage } from "../../storage/Storage.js"
 import type { Consensus, StartError } from "../consensus/ReplicatedStateMachine.js"
 import { currentLostAfter, stretched } from "../internal/lostAfter.js"
@@ -274,7 +273,8 @@ export const layerPaxosCommitConfig = (
  * @since 0.2.0
  * @category operations
  */
-export const run = OldEffect.serviceFunctionEffect(TwoPhaseCommit, (commit) => commit.run)
+export const run = (...args: Parameters<TwoPhaseCommit["Service"]["run"]>) =>
+  Effect.flatMap(TwoPhaseCommit, (commit) => commit.run(...args))
 
 const layerOf = <E, R>(settings: Settings, startNode: (settings: Settings) => Effect.Effect<CommitNode, E, R>) => {
   const started = Effect.flatMap(

@@ -4,8 +4,7 @@ import { hasProperty } from "effect/Predicate"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
 import { isOpenOn } from "../../../postgres/OpenTransactions.js"
-import { durableCommit } from "../../../postgres/sql.js"
-import { codeOf } from "../../../postgres/sql.js"
+import { codeOf, durableCommit } from "../../../postgres/sql.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
 import { PoolShare } from "./PoolShare.js"
 import { query, readCommitted } from "./schema.js"
@@ -93,7 +92,7 @@ const complete = Effect.fnUntraced(function*(sql: SqlClient, key: string, role: 
   if (roleOfChange !== role) yield* query(sql, setRole, [roleOfChange])
 })
 
-/** That of PgClient in both editions. */
+/** The default of a `PgClient`. */
 const defaultPoolSize = 10
 
 const poolSizeOf = (sql: SqlClient): number => {

@@ -9,7 +9,7 @@ import * as Option from "effect/Option"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
 import { read } from "../../../cluster/internal/settings/written.js"
-import { sqlError, unpreparedValues } from "../../../postgres/client.js"
+import { sqlError } from "../../../postgres/client.js"
 import { isOpenOn } from "../../../postgres/OpenTransactions.js"
 import { checkedSchema } from "../../../postgres/schema.js"
 import { codeOf, identifier, quoted, reasonOf } from "../../../postgres/sql.js"
@@ -34,7 +34,7 @@ const nameIn = (text: string): string => {
 }
 
 const configured = Effect.suspend(() => {
-  // on Effect 4, `Config` hides an empty variable
+  // `Config` hides an empty variable
   const otherwise = process.env[schemaVariable] === "" ? "" : defaultSchema
   return Effect.map(Effect.orDie(Config.withDefault(Config.String(schemaVariable), otherwise)), nameIn)
 })
@@ -170,7 +170,7 @@ export const query = <Row extends ReadonlyArray<string | null>>(
   Effect.flatMap(schemaName, (name) =>
     Effect.mapError(
       plan === "fresh"
-        ? unpreparedValues(sql.unsafe(inSchema(name, text), values))
+        ? sql.unsafe(inSchema(name, text), values).valuesUnprepared
         : sql.unsafe(inSchema(name, text), values).values,
       (error) => codeOf(error) === undefinedTable ? sqlError(lacksTables(name), error) : error
     )) as Effect.Effect<ReadonlyArray<Row>, SqlError> // see `text`

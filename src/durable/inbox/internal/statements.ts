@@ -1,4 +1,4 @@
-/** In Effect 4 each client has a key of its own for its transaction, which a second client can be given. */
+/** Each client has a key of its own for its transaction, which a second client can be given. */
 import * as PgClients from "@effect/sql-pg/PgClient"
 import * as Effect from "effect/Effect"
 import * as Reactivity from "effect/reactivity/Reactivity"

@@ -4,7 +4,6 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
-import * as OldStream from "../../../old/Stream.js"
 import { Attempt } from "../../actors/internal/jobs/Attempt.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { actorRow, collectionRow, deadLetterRow, jobRow, type Value } from "../../actors/internal/rows/records.js"
@@ -162,7 +161,10 @@ export const runningIn = (fiber: AnyFiber): Running | undefined => {
  */
 const openJobs = Effect.fnUntraced(function*({ store }: Environment, jobKeys: ReadonlySet<string>) {
   const keysIn = (rows: Stream.Stream<Row, ActorStoreError>, keyOf: (row: Row) => string) =>
-    OldStream.mapConcat(rows, (row) => readable(() => keyOf(row)).filter((key) => jobKeys.has(key)))
+    Stream.flattenIterable(Stream.map(
+      Stream.chunks(rows),
+      (batch) => batch.flatMap((row) => readable(() => keyOf(row))).filter((key) => jobKeys.has(key))
+    ))
   const letters = keysIn(rowsOf(store, "dead_letters"), ([, , value]) => deadLetterRow.decode(value).origin)
   const jobs = keysIn(rowsOf(store, "jobs"), ([, , value]) => jobRow.decode(value).key)
   const shelved = keysIn(rowsOf(store, "actors", shelfPrefix), ([, key]) => key.slice(shelfKey("").length))

@@ -23,7 +23,6 @@ import { interrupt } from "../../../fibers/resumption.js"
 import { boolean, optional, string, struct, unionAfter } from "../../../network/codec/combinators.js"
 import type { NetworkJoinError } from "../../../network/Network.js"
 import { Network } from "../../../network/Network.js"
-import * as OldEffect from "../../../old/Effect.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Refusal } from "../../../protocols/two-phase-commit/Types.js"
 import * as Standstill from "../../../time/Standstill.js"
@@ -189,7 +188,7 @@ export const join = (
           waiting.set(tx, (result) => Deferred.doneUnsafe(said, Effect.succeed(result)))
           send(node, { _tag: "Do", tx, part })
           const ask = Effect.sync(() => send(node, { _tag: "Ask", tx, participant: part.participant }))
-          const asks = OldEffect.repeatN(Effect.delay(ask, resendInterval), Math.ceil(millis / resendInterval))
+          const asks = Effect.repeat(Effect.delay(ask, resendInterval), { times: Math.ceil(millis / resendInterval) })
           const asking = fork(Effect.asVoid(Effect.andThen(asks, Deferred.succeed(said, undefined))))
           const forget = Effect.sync(() => {
             waiting.delete(tx)

@@ -4,6 +4,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Filter from "effect/Filter"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -23,7 +24,6 @@ import {
   union,
   varint
 } from "../../../network/codec/combinators.js"
-import * as OldStream from "../../../old/Stream.js"
 import type { Command, Result, State } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import { apply, idOf, initial } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import type { Reply, Request } from "../../../protocols/two-phase-commit/StoreNode.js"
@@ -203,7 +203,7 @@ const execute = (log: Log, command: Command): Effect.Effect<Reply, Transient> =>
       onSome: Effect.succeed,
       onNone: () =>
         log.watch({ from: revision + 1 }).pipe(
-          OldStream.filterMap(({ result }) => replyIn(result.replies)),
+          Stream.filterMap(Filter.fromPredicateOption(({ result }) => replyIn(result.replies))),
           Stream.runHead,
           Effect.mapError(transient),
           Effect.map(Option.getOrThrow) // a watch fails, and never ends

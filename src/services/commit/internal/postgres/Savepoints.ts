@@ -1,9 +1,9 @@
-/** Effect 4 runs inner transactions one after the other. Other fibers of the work can still send statements meanwhile. */
+/** Effect runs inner transactions one after the other. Other fibers of the work can still send statements meanwhile. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { SqlClient } from "effect/sql/SqlClient"
 
-/** `@effect/sql` names a savepoint by its depth. */
+/** Effect names a savepoint by its depth. */
 const ofEffect = /^(ROLLBACK TO |RELEASE )?SAVEPOINT EFFECT_SQL_(\d+) /
 
 export class Savepoints {

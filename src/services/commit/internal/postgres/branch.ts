@@ -8,17 +8,14 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Connection } from "effect/sql/SqlConnection"
 import type { SqlError } from "effect/sql/SqlError"
-import * as OldEffect from "../../../../old/Effect.js"
 import { execute, executeAll } from "../../../../postgres/client.js"
 import { boolean, onlyRow, orNull, reading, type Row, type Rows, text } from "../../../../postgres/columns.js"
 import { terminateSelf } from "../../../../postgres/sessions.js"
 import { codeOf, identifier, quoted, readOnly, reasonOf, standby, waitsForStandby } from "../../../../postgres/sql.js"
-import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../AtomicCommit.js"
 import { VoteNo } from "../../AtomicCommit.js"
 import type { Access } from "./connections.js"
-import { cancellable } from "./transactions.js"
-import { database, instant, Work, written } from "./work.js"
+import { instant, Work, written } from "./work.js"
 
 /** SQLSTATEs that matter here. @internal */
 export const code = {
@@ -42,12 +39,12 @@ const ownBackend = `${backendOf("pg_backend_pid()", "now()")} AS backend`
 const marks = `${ownBackend}, current_setting('synod.branch', true) AS branch`
 
 /**
- * The work can set its isolation level only before the first query, so the query has a transaction of its own. With the
- * client of Effect 3, all transactions of one request have the same start. With that of Effect 4, only the setting tells.
+ * The work can set its isolation level only before the first query, so the query has a transaction of its own. The
+ * next one may have another start, so only the setting tells that it is the transaction of the branch.
  */
 const begin = (name: string): ReadonlyArray<string> => [
   "BEGIN",
-  `SELECT ${ownBackend}, ${quoted(name)}::text AS branch, ${standby}, ${database}, session_user AS login,
+  `SELECT ${ownBackend}, ${quoted(name)}::text AS branch, ${standby}, session_user AS login,
     current_setting('role') AS role, ${waitsForStandby} AS replicated`,
   "COMMIT",
   "BEGIN",
@@ -62,7 +59,6 @@ const begunIn = (row: Row) => ({
   backend: text(row, "backend"),
   branch: text(row, "branch"),
   isStandby: boolean(row, "standby"),
-  database: text(row, "database"),
   login: text(row, "login"),
   role: text(row, "role"),
   isReplicated: boolean(row, "replicated")
@@ -114,10 +110,9 @@ const runWork = (
   const worked = Effect.flatMap(readRow(connection, begin(branch.name), begunIn), (begun) => {
     isStandby = begun.isStandby
     access.isReplicated = begun.isReplicated
-    const own = cancellable(connection, Effect.suspend(() => cancelling(access, begun.backend)))
-    const work = new Work(access.sql, own, begun.database)
+    const work = new Work(access.sql, connection)
     const concluded = (): Effect.Effect<string, SqlError | VoteNo> =>
-      isStandby ? new VoteNo({ reason: "the server is a standby" }) : restore(conclude(own, begun, branch))
+      isStandby ? new VoteNo({ reason: "the server is a standby" }) : restore(conclude(connection, begun, branch))
     // a rollback undoes the settings, but a preparation keeps them
     const ran = Effect.tap(
       work.run(restore(branch.work), branch.outcome),
@@ -225,15 +220,6 @@ const inspect = <A>(
       found?.isSame === false ? new VoteNo({ reason: endedByWork }) : Effect.succeed(found?.value)
     )
   )
-
-/** Cancels the statement of a backend, again and again. A request has no effect before the statement has begun. */
-const cancelling = (access: Access, backend: string): Effect.Effect<void> => {
-  const cancel = access.run(
-    `SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE ${backendOf("pid", "xact_start")} = $1`,
-    backend
-  )
-  return OldEffect.repeatN(Effect.andThen(Effect.ignore(cancel), Durations.sleep(100)), 50)
-}
 
 const rolledBack = "PostgreSQL rolled the transaction back, because one of its statements had failed. " +
   "To go on after a statement that fails, run it in sql.withTransaction"

@@ -2,7 +2,7 @@
  * The connections of the participants that share a client.
  *
  * Work may wait for a row that a prepared branch has locked, and holds a connection of the pool meanwhile. So the
- * statements that end a branch or cancel its work must not wait for that pool. They run on connections of their own.
+ * statements that end a branch must not wait for that pool. They run on connections of their own.
  * One connection is set aside before work may wait for another transaction, because the server may allow no further one
  * later. It comes from the pool of the client if that has no driver, or if the server refuses the driver.
  *
@@ -12,7 +12,7 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
-import * as Scope from "effect/Scope"
+import type * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { Connection } from "effect/sql/SqlConnection"
@@ -150,8 +150,7 @@ export class Access {
       branch.isWorking = false
       this.spare.settle()
     })
-    // `acquireRelease` would compare and restore all FiberRefs
-    const ready = Effect.flatMap(Effect.flatMap(Effect.scope, (scope) => Scope.addFinalizer(scope, leave)), () => {
+    const ready = Effect.flatMap(Effect.addFinalizer(() => leave), () => {
       this.branches.set(name, branch)
       return !this.spare.isHeld && (this.mayWait || this.further !== undefined) ? this.open : Effect.void
     })

@@ -1,4 +1,4 @@
-/** In Effect 4 a transaction belongs to one client, and only its `withTransaction` can make the services for one. */
+/** A transaction belongs to one client, and only its `withTransaction` can make the services for one. */
 import type { PgConnection } from "@effect/sql-pg/PgConnection"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
@@ -20,10 +20,8 @@ export interface Transaction {
   readonly client: SqlClient
   readonly connection: Connection
   readonly guard: Guard
-  /** A query that tells the database of a client, and its answer on `connection`. */
-  readonly database: readonly [query: string, answer: string]
   /** Makes `guard` refuse all further statements. */
-  readonly refuse: (reason: string, cause?: SqlError) => void
+  readonly refuse: (reason: string) => void
   /** Waits for the end of the transaction, and returns whether it has committed. */
   readonly outcome: Effect.Effect<boolean>
 }
@@ -45,9 +43,6 @@ export const wrap = (inner: Connection, guard: Guard): Connection => {
       Stream.unwrap(guard(text, (sent) => Effect.succeed(inner.executeStream(sent, ...rest))))
   }
 }
-
-/** The client cancels over a socket of its own, and ends the connection if the request might arrive late. */
-export const cancellable = (connection: Connection, _cancel: Effect.Effect<void>): Connection => connection
 
 /**
  * The services that inner transactions need, among them a semaphore with a private key. They come from a transaction of

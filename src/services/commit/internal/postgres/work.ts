@@ -16,7 +16,6 @@ import type { SqlError } from "effect/sql/SqlError"
 import * as Requests from "../../../../fibers/Requests.js"
 import { execute, sqlError } from "../../../../postgres/client.js"
 import { boolean, onlyRow, reading } from "../../../../postgres/columns.js"
-import { reasonOf } from "../../../../postgres/sql.js"
 import { VoteNo } from "../../AtomicCommit.js"
 import type { Command } from "./commands.js"
 import { commandsOf } from "./commands.js"
@@ -28,9 +27,6 @@ import { type Guard, within, wrap } from "./transactions.js"
  * for arithmetic and for `||` than for plain functions.
  */
 export const instant = (time: string): string => `encode(timestamptz_send(${time}), 'hex')`
-
-/** A column that is equal for all connections to one database of a running server. */
-export const database = `concat(${instant("pg_postmaster_start_time()")}, ' ', current_database()) AS database`
 
 /**
  * A column that says whether the transaction has written or locked a row. Writes to temporary tables cannot be prepared,
@@ -86,12 +82,7 @@ export class Work {
   private isOverlapped = false
   private readonly savepoints: Savepoints
 
-  /** `reached` is the column `database` of the connection. */
-  constructor(
-    private readonly client: SqlClient,
-    private readonly connection: Connection,
-    private readonly reached: string
-  ) {
+  constructor(private readonly client: SqlClient, private readonly connection: Connection) {
     this.savepoints = new Savepoints(client)
   }
 
@@ -106,10 +97,9 @@ export class Work {
     return within({
       client: this.client,
       connection: this.connection,
-      database: [`SELECT ${database}`, this.reached],
       outcome,
       guard,
-      refuse: (reason, cause) => this.refusal ??= cause === undefined ? reason : `${reason} (${reasonOf(cause)})`
+      refuse: (reason) => this.refusal ??= reason
     }, Effect.provideService(work, Current, { client: this.client, connection: wrap(this.connection, guard) })).pipe(
       Effect.tap(() => {
         const reason = this.refusal ?? (this.isOverlapped && this.mayHaveWritten ? overlapped : undefined)
