@@ -44,7 +44,7 @@ export type { Carried, Codec, Elements, Paged } from "./codec/types.js"
  * @category constructors
  */
 export const fromSchema = <A, I>(schema: Schema.Codec<A, I>): Codec<A> => {
-  // compile() builds a codec of exactly the values of this AST; the AST has lost the type parameter
+  // compile() builds a codec of exactly the values of this tree; the tree has lost the type parameter
   const ast = astOf(schema)
   const node = compile(ast)
   const compiled = node as unknown as Codec<A>

@@ -1,7 +1,7 @@
 /**
  * A network whose nodes exchange messages through a PostgreSQL server, by `LISTEN` and `NOTIFY`. It suits locks,
- * elections and other small messages, for nodes that have a database and no ports between them. It needs the packages
- * `@effect/sql` and `@effect/sql-pg`.
+ * elections and other small messages, for nodes that have a database and no ports between them. It needs the package
+ * `@effect/sql-pg`.
  *
  * The network gives the guarantees of `Network.layerTcp`: messages between two nodes arrive in order and at most once,
  * and buffers are bounded. A notification holds less than 8,000 bytes, so larger messages are split. Each node keeps

@@ -1,19 +1,18 @@
 /**
- * How Effect marks its data types: Effect 3 with symbols, and Effect 4 with strings. Each edition knows both, because
- * the command line meets values of both versions.
+ * Recognises the data types of Effect by their marks, without loading their modules.
  *
  * @internal
  */
 
 /** Returns a test for objects that have one of these types, which are named as their modules are. */
 const marked = (...types: ReadonlyArray<string>): (value: object) => boolean => {
-  const marks = types.flatMap((type) => [Symbol.for(`effect/${type}`), `~effect/${type}`])
+  const marks = types.map((type) => `~effect/${type}`)
   return (value) => marks.some((mark) => mark in value)
 }
 
 const hasEquality = marked("Equal")
 
-/** Whether Effect compares an object by its content. In Effect 4, `Data` and the classes of Schema have only `pipe`. */
+/** Whether Effect compares an object by its content. `Data` and the classes of Schema have only `pipe`. */
 export const isData = (value: object): boolean => hasEquality(value) || "pipe" in value
 
 export const isOption = marked("Option")
@@ -24,7 +23,7 @@ export const isRedacted = marked("Redacted")
 export const isHashed = marked("HashMap", "HashSet", "MutableHashMap", "MutableHashSet")
 
 /** Whether an object is a collection whose members have an order. */
-export const isSequence = marked("Chunk", "List", "SortedSet", "SortedMap", "Trie")
+export const isSequence = marked("Chunk", "Trie")
 
 /** Whether an object is a collection with an `Order` of its own. */
 export const isSorted = marked("SortedSet", "SortedMap")

@@ -1,11 +1,11 @@
 /** What a codec was made from: a Schema, or other codecs. */
 import type { Combinator, Described } from "./description/shape.js"
-import type * as AST from "./tree/SchemaAST.js"
+import type * as Tree from "./tree/SchemaTree.js"
 import type { Codec } from "./types.js"
 
 export interface Derivation {
   readonly node: Described
-  readonly ast: AST.AST
+  readonly ast: Tree.Node
 }
 
 export const derivations = new WeakMap<object, Derivation>()

@@ -39,7 +39,6 @@ import { isSame } from "../../network/codec/description/description.js"
 import { editionDifferences } from "../../network/codec/description/editions.js"
 import { differenceOf, isUnsafe } from "../../network/codec/translation/differences.js"
 import { isUndeclared } from "../../network/codec/translation/edits.js"
-import { edition } from "../../network/codec/tree/Schemas.js"
 import * as SchemaChange from "../../network/SchemaChange.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { classKeyEdits } from "./internal/replica/outcomes/keyEdits.js"
@@ -135,7 +134,7 @@ export interface Difference extends SchemaChange.Difference {
  *   list a field that has vanished in `removed` or `renamed`.
  *
  * `warnings` is present if the replicas may differ depending on what `apply` does: an edit needs a new `version`, or
- * the edition of Effect changes.
+ * the old release ran on Effect 3.
  *
  * `rollback` is present if you can go back only under conditions. Each difference names one.
  *
@@ -198,7 +197,7 @@ export const describe: {
   ): Description
   <S, C, R>(definition: Definition<S, C, R>): Description
 } = <S, C, R>(definition: Definition<S, C, R>, options?: { readonly after?: Description | string | undefined }) => {
-  const own = { ...describeStage(definition), effect: edition }
+  const own = { ...describeStage(definition), effect: 4 as const }
   if (options?.after === undefined) return own
   const chain = chainOf(descriptionOf(options.after))
   const earlier = isSame(chain.at(-1)!, own.state) ? chain.slice(0, -1) : chain

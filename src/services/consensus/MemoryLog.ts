@@ -15,7 +15,6 @@ import * as Rules from "../../core/internal/faultSettings.js"
 import { clampedMillis } from "../../fibers/clamping.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as Streams from "../../fibers/Streams.js"
-import * as OldStream from "../../old/Stream.js"
 import { campaign } from "./internal/shared-log/lease.js"
 import { Ledger } from "./internal/shared-log/memory.js"
 import type { Limits, Log, SharedLogService } from "./internal/shared-log/types.js"
@@ -159,8 +158,8 @@ export const make = (options: Options = {}): MemoryLog => {
       snapshot: {
         save: ({ pieces, position }) =>
           Effect.flatMap(
-            OldStream.runCollect(pieces),
-            (all) => request(() => reader.save({ position, pieces: [...all] }))
+            Stream.runCollect(pieces),
+            (all) => request(() => reader.save({ position, pieces: all }))
           ),
         load: request(() => Effect.sync(() => ledger.snapshot)).pipe(
           Effect.map((found) =>

@@ -34,7 +34,7 @@ import { generateKeyPairSync } from "node:crypto"
 import * as ActorSystem from "../../actor/ActorSystem.js"
 import * as Quorum from "../../core/Quorum.js"
 import { clampedMillis } from "../../fibers/clamping.js"
-import { publish } from "../../fibers/Topics.js"
+import { microtasks } from "../../fibers/resumption.js"
 import { configured } from "../../network/internal/config.js"
 import { Network } from "../../network/Network.js"
 import { RecoveryFailed } from "../../node/NodeError.js"
@@ -232,3 +232,7 @@ export const generateKeys = (): { readonly privateKey: string; readonly publicKe
     privateKeyEncoding: { type: "pkcs8", format: "pem" },
     publicKeyEncoding: { type: "spki", format: "pem" }
   })
+
+/** `publishUnsafe` runs the subscribers on the stack of its caller, which is a step of the protocol. */
+const publish = <A>(topic: PubSub.PubSub<A>, value: A): void =>
+  microtasks.scheduleTask(() => PubSub.publishUnsafe(topic, value), 0)

@@ -1,5 +1,5 @@
 /**
- * Shared logs in PostgreSQL, for `LogConsensus`. Needs PostgreSQL 13 or later, and the packages `@effect/sql` and
+ * Shared logs in PostgreSQL, for `LogConsensus`. Needs PostgreSQL 13 or later, and the package
  * `@effect/sql-pg`; so import this module by its path.
  *
  * Guarantee: that of `SharedLog`, as far as the server keeps what it has committed. With a synchronous standby this
@@ -36,7 +36,6 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { configured } from "../../network/internal/config.js"
-import * as OldLayer from "../../old/Layer.js"
 import { layerClient } from "../../postgres/connect.js"
 import { checkClient } from "../../postgres/driver.js"
 import { startMillisOf } from "../../postgres/start.js"
@@ -145,7 +144,10 @@ export const layerConnect = (
 ): Layer.Layer<SharedLog, LogError> =>
   Layer.provide(
     layer(options),
-    OldLayer.mapError(layerClient(connection, startMillisOf(options.startTimeout)), failure)
+    Layer.catch(
+      layerClient(connection, startMillisOf(options.startTimeout)),
+      (error) => Layer.unwrap(Effect.fail(failure(error)))
+    )
   )
 
 /**

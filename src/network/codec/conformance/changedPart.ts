@@ -4,7 +4,6 @@ import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import { chunk, hashSet } from "./collections.js"
 import { changesOf } from "./hashTrees.js"
-import { changedList } from "./retiredTypes.js"
 import { type Conform, Walk } from "./Walk.js"
 
 /** Returns a collection of Effect with only the elements that have changed, and any other value as it is. */
@@ -18,5 +17,5 @@ export const changedPart = (value: unknown, before: unknown): unknown => {
   }
   if (HashSet.isHashSet(value)) return by(hashSet(note), HashSet.fromIterable)
   if (Chunk.isChunk(value)) return by(chunk(note), Chunk.fromIterable)
-  return changedList(value, note, by)
+  return value
 }

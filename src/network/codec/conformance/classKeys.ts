@@ -15,18 +15,18 @@ import * as Result from "effect/Result"
 import { Buffer } from "node:buffer"
 import { bytesOf } from "../bytes.js"
 import { ownFiltersOf } from "../schema/recordKeys.js"
-import * as AST from "../tree/SchemaAST.js"
+import * as Tree from "../tree/SchemaTree.js"
 import type { Codec } from "../types.js"
 import { allPartsOf, answersOf, hasKeyFilterIn, schemasOf, weightOf } from "./keyLosses.js"
 import { type Conform, nothing } from "./Walk.js"
 
-export const isClass = (ast: AST.AST): boolean =>
-  ast._tag === "Declaration" && Option.isSome(AST.getSurrogateAnnotation(ast))
+export const isClass = (ast: Tree.Node): boolean =>
+  ast._tag === "Declaration" && Option.isSome(Tree.getSurrogateAnnotation(ast))
 
-export const classesIn = (...roots: ReadonlyArray<AST.AST>): ReadonlyArray<AST.AST> =>
+export const classesIn = (...roots: ReadonlyArray<Tree.Node>): ReadonlyArray<Tree.Node> =>
   [...allPartsOf(...roots)].filter(isClass)
 
-const hasClassFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => hasKeyFilterIn(...classesIn(...roots))
+const hasClassFilterIn = (...roots: ReadonlyArray<Tree.Node>): boolean => hasKeyFilterIn(...classesIn(...roots))
 
 const known = new WeakMap<object, boolean>()
 
@@ -70,10 +70,14 @@ export const equalityOf = (makeCodec: () => Pick<Codec<unknown>, "encode">): Equ
 }
 
 /**
- * Counts the keys of a value whose parts only the parser of Effect knows. The parser also asks filters about valid keys, while it
+ * Counts the keys of a value whose parts only the parser knows. The parser also asks filters about valid keys, while it
  * tries the members of a union. So a refusal counts only if `hasRefusedKey` says that the filters would remove something.
  */
-export const countingKeys = (ast: AST.AST, hasRefusedKey: (value: unknown) => boolean, isEqual: Equality): Conform => {
+export const countingKeys = (
+  ast: Tree.Node,
+  hasRefusedKey: (value: unknown) => boolean,
+  isEqual: Equality
+): Conform => {
   const [isFiltered, hasClass] = [hasKeyFilterIn(ast), hasClassFilterIn(ast)]
   const answersIn = isFiltered ? answersOf(ast) : undefined
   return (value, before, { census }) => {

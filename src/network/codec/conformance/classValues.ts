@@ -15,7 +15,7 @@ import { bytesOf } from "../bytes.js"
 import { type ClassNotes, isOwnFilter } from "../description/ownFilters.js"
 import { nameOf, ruleOf } from "../description/shape.js"
 import { anything } from "../schema/leafCodec.js"
-import * as AST from "../tree/SchemaAST.js"
+import * as Tree from "../tree/SchemaTree.js"
 import type { Codec } from "../types.js"
 import { classesIn, isClass } from "./classKeys.js"
 import { allPartsOf, schemasOf, weightOf } from "./keyLosses.js"
@@ -122,20 +122,20 @@ export class ValueCensus extends KeyCensus {
   }
 }
 
-const isFilter = (ast: AST.AST): ast is AST.Refinement => ast._tag === "Refinement" && isOwnFilter(ruleOf(ast))
+const isFilter = (ast: Tree.Node): ast is Tree.Refinement => ast._tag === "Refinement" && isOwnFilter(ruleOf(ast))
 
-const hasFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => [...allPartsOf(...roots)].some(isFilter)
+const hasFilterIn = (...roots: ReadonlyArray<Tree.Node>): boolean => [...allPartsOf(...roots)].some(isFilter)
 
 /** True if a class in the values of a codec contains a filter of the application. */
 export const hasFilteredClass = <A>(codec: Codec<A>): boolean => hasFilterIn(...classesIn(...schemasOf(codec)))
 
-const isStruct = (ast: AST.AST): boolean =>
+const isStruct = (ast: Tree.Node): boolean =>
   ast._tag === "Refinement" ? isStruct(ast.from) : (ast._tag === "Transformation" ? ast.to : ast)._tag === "TypeLiteral"
 
 /** The fields that may be missing in the encoding of a struct, and never in its value. */
-const defaultsOf = (ast: AST.AST): ReadonlyArray<string> => {
+const defaultsOf = (ast: Tree.Node): ReadonlyArray<string> => {
   if (ast._tag !== "Transformation" || ast.transformation._tag !== "TypeLiteralTransformation") return []
-  const isOptional = (side: AST.AST, key: PropertyKey) =>
+  const isOptional = (side: Tree.Node, key: PropertyKey) =>
     side._tag === "TypeLiteral" && side.propertySignatures.some(({ isOptional, name }) => isOptional && name === key)
   return ast.transformation.propertySignatureTransformations
     .flatMap(({ from, to }) => isOptional(ast.from, from) && !isOptional(ast.to, to) ? String(from) : [])
@@ -146,7 +146,7 @@ export const classNotesOf = <A>(codec: Codec<A>): { readonly classNotes?: ClassN
   const parts = [...allPartsOf(...schemasOf(codec))]
   const measured = parts.filter((ast) => isClass(ast) && hasFilterIn(ast))
   if (measured.length === 0 && !parts.some((ast) => isFilter(ast) && isStruct(ast))) return {}
-  const fields = measured.flatMap((ast) => Option.toArray(AST.getSurrogateAnnotation(ast)))
+  const fields = measured.flatMap((ast) => Option.toArray(Tree.getSurrogateAnnotation(ast)))
   const filtered = fields.filter(isFilter).map(ruleOf).flatMap((rule) => "name" in rule ? rule.name : [])
   const defaults = [...allPartsOf(...measured)].flatMap(defaultsOf)
   const sorted = (names: ReadonlyArray<string>) => [...new Set(names)].sort()
@@ -169,10 +169,10 @@ export const countingSimple: Conform = (value, _, walk) => {
   return value
 }
 
-const untyped: ReadonlyArray<AST.AST["_tag"]> = ["UnknownKeyword", "AnyKeyword", "ObjectKeyword"]
+const untyped: ReadonlyArray<Tree.Node["_tag"]> = ["UnknownKeyword", "AnyKeyword", "ObjectKeyword"]
 
 /** Returns the walk of a `ValueCensus` through a part of a Schema. `makeWalk` returns the one through its own parts. */
-export const countingValues = (ast: AST.AST, makeWalk: () => Conform): Conform => {
+export const countingValues = (ast: Tree.Node, makeWalk: () => Conform): Conform => {
   const isMeasured = isClass(ast._tag === "Transformation" ? ast.to : ast) && hasFilterIn(ast)
   const hasClass = hasFilterIn(...classesIn(ast))
   let parts: Conform | undefined
@@ -191,5 +191,5 @@ export const countingValues = (ast: AST.AST, makeWalk: () => Conform): Conform =
 }
 
 /** True if no compatible edit of a Schema changes its bytes, so that a census may count those. */
-export const hasFixedLayout = (ast: AST.AST): boolean =>
+export const hasFixedLayout = (ast: Tree.Node): boolean =>
   [...allPartsOf(ast)].every(({ _tag }) => _tag !== "TypeLiteral" && _tag !== "Union")

@@ -20,7 +20,7 @@ import { type Combination, combinations, derivations, originalOf } from "../deri
 import type { Values } from "../pages/mapEntries.js"
 import { constructorOf } from "../schema/effectTypes.js"
 import { stored } from "../schema/schemaCodec.js"
-import type * as AST from "../tree/SchemaAST.js"
+import type * as Tree from "../tree/SchemaTree.js"
 import type { Codec } from "../types.js"
 import { filterRanksOf, hasClassFilter } from "./classKeys.js"
 import { countingSimple, countingValues, ValueCensus } from "./classValues.js"
@@ -145,7 +145,10 @@ const surveyBy = (conformer: Conform, value: unknown, warn: Warn, root: string):
 type ConformerOf = <A>(codec: Codec<A>) => Conform
 
 /** Returns the conformers of codecs, which `ofSchema` makes for each of their Schemas. */
-const conformersBy = (ofSchema: (ast: AST.AST, ofCodec: OfCodec) => Conform, byHand = shortRoundTrip): ConformerOf => {
+const conformersBy = (
+  ofSchema: (ast: Tree.Node, ofCodec: OfCodec) => Conform,
+  byHand = shortRoundTrip
+): ConformerOf => {
   const conformers = new WeakMap<object, Conform>()
   const derive = (codec: Codec<unknown> & { readonly values?: Values<unknown> }): Conform => {
     if (isTrusted(codec)) return unchecked

@@ -8,7 +8,7 @@ import * as Option from "effect/Option"
 import { nameOf } from "../description/shape.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { constructorOf } from "../schema/effectTypes.js"
-import * as AST from "../tree/SchemaAST.js"
+import * as Tree from "../tree/SchemaTree.js"
 import type { Codec } from "../types.js"
 
 export interface Opaque {
@@ -21,9 +21,9 @@ export interface Opaque {
 export const opaqueValues = new WeakMap<object, Opaque>()
 
 /** Whether a part of a Schema declares such a class. A `URL` can change in the same way. */
-export const isOpaqueClass = (ast: AST.AST): boolean =>
+export const isOpaqueClass = (ast: Tree.Node): boolean =>
   ast._tag === "Declaration" && [undefined, "URL"].includes(constructorOf(ast)) && !isJson(ast) &&
-  ast.annotations[AnnotationId] === undefined && Option.isNone(AST.getSurrogateAnnotation(ast))
+  ast.annotations[AnnotationId] === undefined && Option.isNone(Tree.getSurrogateAnnotation(ast))
 
-/** Effect 4 declares JSON values like a class, but they are plain data. */
-const isJson = (ast: AST.AST): boolean => ["Json", "MutableJson"].includes(nameOf(ast))
+/** Effect declares JSON values like a class, but they are plain data. */
+const isJson = (ast: Tree.Node): boolean => ["Json", "MutableJson"].includes(nameOf(ast))

@@ -16,8 +16,8 @@ import { partsOf } from "../schema/defaults.js"
 import { choosesByFilter, filtersKeys } from "../schema/recordKeys.js"
 import { SkipWatcher } from "../schema/skippedKeys.js"
 import { byLoss, rewriting } from "../schema/variants.js"
-import * as AST from "../tree/SchemaAST.js"
 import * as Schemas from "../tree/Schemas.js"
+import * as Tree from "../tree/SchemaTree.js"
 import type { Codec } from "../types.js"
 import type { Conform } from "./Walk.js"
 
@@ -25,7 +25,7 @@ import type { Conform } from "./Walk.js"
 const maxParts = 10_000
 
 /** The Schemas of which a codec is made. */
-export const schemasOf = <A>(codec: Codec<A> & { readonly values?: Values<unknown> }): ReadonlyArray<AST.AST> => {
+export const schemasOf = <A>(codec: Codec<A> & { readonly values?: Values<unknown> }): ReadonlyArray<Tree.Node> => {
   const ast = derivations.get(originalOf(codec))?.ast
   if (ast !== undefined) return [ast]
   const parts = codec.values?.codec === undefined ? combinations.get(codec.encode)?.codecs : [codec.values.codec]
@@ -33,7 +33,7 @@ export const schemasOf = <A>(codec: Codec<A> & { readonly values?: Values<unknow
 }
 
 /** These Schemas and all their parts, also those that a transformation hides. */
-export const allPartsOf = (...roots: ReadonlyArray<AST.AST>): ReadonlySet<AST.AST> => {
+export const allPartsOf = (...roots: ReadonlyArray<Tree.Node>): ReadonlySet<Tree.Node> => {
   const parts = new Set(roots)
   for (const ast of parts) {
     if (parts.size > maxParts) break
@@ -44,7 +44,8 @@ export const allPartsOf = (...roots: ReadonlyArray<AST.AST>): ReadonlySet<AST.AS
   return parts
 }
 
-export const hasKeyFilterIn = (...roots: ReadonlyArray<AST.AST>): boolean => [...allPartsOf(...roots)].some(filtersKeys)
+export const hasKeyFilterIn = (...roots: ReadonlyArray<Tree.Node>): boolean =>
+  [...allPartsOf(...roots)].some(filtersKeys)
 
 /** True if a record in the values of a codec has a filter on its keys whose code cannot be compared. */
 export const hasKeyFilter = <A>(codec: Codec<A>): boolean => hasKeyFilterIn(...schemasOf(codec))
@@ -77,14 +78,14 @@ interface Answers {
 }
 
 /** Returns a function that tells what the filters of this Schema say about the keys of a value, by the name of filter and key. */
-export const answersOf = (root: AST.AST): (value: unknown) => ReadonlyMap<string, Answers> => {
+export const answersOf = (root: Tree.Node): (value: unknown) => ReadonlyMap<string, Answers> => {
   let answers = new Map<string, Answers>()
-  const watched = (key: AST.AST, keepsKeys: boolean): AST.AST => {
+  const watched = (key: Tree.Node, keepsKeys: boolean): Tree.Node => {
     if (key._tag !== "Refinement") return key
     const rule = ruleOf(key)
     const name = "name" in rule ? rule.name : nameOf(key)
-    return new AST.Refinement(watched(key.from, keepsKeys), (one, options, self) => {
-      const [issue, question] = [key.filter(one, options, self), `${name} ${one}`]
+    return new Tree.Refinement(watched(key.from, keepsKeys), (one) => {
+      const [issue, question] = [key.filter(one), `${name} ${one}`]
       const given = answers.get(question) ?? { refusing: new Set(), accepting: new Set(), isKept: false }
       answers.set(question, given)
       ;(Option.isSome(issue) ? given.refusing : given.accepting).add(key.filter)
@@ -96,10 +97,10 @@ export const answersOf = (root: AST.AST): (value: unknown) => ReadonlyMap<string
     byLoss(true)(
       rewriting((ast) => {
         if (ast._tag !== "TypeLiteral" || !filtersKeys(ast)) return ast
-        const signatures = ast.indexSignatures.map(({ isReadonly, parameter, type }) =>
-          new AST.IndexSignature(watched(parameter, ast.indexSignatures.length === 1), type, isReadonly)
+        const signatures = ast.indexSignatures.map(({ parameter, type }) =>
+          new Tree.IndexSignature(watched(parameter, ast.indexSignatures.length === 1), type)
         )
-        return new AST.TypeLiteral(ast.propertySignatures, signatures, ast.annotations)
+        return new Tree.TypeLiteral(ast.propertySignatures, signatures, ast.annotations)
       })(root)
     )
   )
@@ -125,12 +126,12 @@ const weightOfRefusals = (answers: ReadonlyMap<string, Answers>): number => {
  * neither excess fields nor bytes count. `filteredBy` returns the Schema whose filters have removed something, if any has.
  */
 export const countingLosses = (
-  ast: AST.AST,
+  ast: Tree.Node,
   conform: Conform,
-  filteredBy: (value: unknown, conformed: unknown) => AST.AST | undefined
+  filteredBy: (value: unknown, conformed: unknown) => Tree.Node | undefined
 ): Conform => {
   let isFiltered: boolean | undefined
-  const counters = new Map<AST.AST, ReturnType<typeof answersOf>>()
+  const counters = new Map<Tree.Node, ReturnType<typeof answersOf>>()
   return (value, before, walk) => {
     const conformed = conform(value, before, walk)
     const mayLose = !walk.keepsKeys && !Object.is(conformed, value) && (isFiltered ??= hasKeyFilterIn(ast))

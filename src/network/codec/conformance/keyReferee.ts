@@ -5,14 +5,12 @@
  * @internal
  */
 import * as Option from "effect/Option"
-import * as Result from "effect/Result"
 import { isOwnFilter } from "../description/ownFilters.js"
 import { ruleOf } from "../description/shape.js"
 import { isOverlapping } from "../schema/overlaps.js"
 import { filtersKeys } from "../schema/recordKeys.js"
 import { rewriting } from "../schema/variants.js"
-import * as AST from "../tree/SchemaAST.js"
-import * as Schemas from "../tree/Schemas.js"
+import * as Tree from "../tree/SchemaTree.js"
 import type { Codec } from "../types.js"
 import { allPartsOf, keyIdOf, schemasOf, weightOf } from "./keyLosses.js"
 
@@ -28,7 +26,7 @@ export interface KeyQuestion {
 /** Returns true to accept the key. */
 export type Referee = (question: KeyQuestion) => boolean
 
-/** The parser of Effect calls the filters, and passes no argument of ours to them. */
+/** The parser calls the filters, and passes no argument of ours to them. */
 let referee: Referee | undefined
 
 export const hasReferee = (): boolean => referee !== undefined
@@ -44,37 +42,31 @@ export const withReferee = <A>(chosen: Referee, run: () => A): A => {
   }
 }
 
-/** Returns an issue of the edition in use. */
-const refuse = (key: string) => {
-  const parsed = Schemas.decoderOf(new AST.Literal(null))(key)
-  return Result.isFailure(parsed) ? Option.some(parsed.failure) : Option.none()
-}
-
-const refereedKey = (record: AST.TypeLiteral, ast: AST.AST): AST.AST => {
+const refereedKey = (record: Tree.TypeLiteral, ast: Tree.Node): Tree.Node => {
   if (ast._tag !== "Refinement") return ast
   const [rule, from] = [ruleOf(ast), refereedKey(record, ast.from)]
-  if (!("name" in rule && isOwnFilter(rule))) return new AST.Refinement(from, ast.filter, ast.annotations)
+  if (!("name" in rule && isOwnFilter(rule))) return new Tree.Refinement(from, ast.filter, ast.annotations)
   const isAlwaysStorable = record.indexSignatures.length === 1
-  return new AST.Refinement(from, (key, options, self) => {
-    const own = () => ast.filter(key, options, self)
-    // the parser of Effect would take an accepted field for an entry too
+  return new Tree.Refinement(from, (key) => {
+    const own = () => ast.filter(key)
+    // the parser would take an accepted field for an entry too
     if (referee === undefined || record.propertySignatures.some(({ name }) => name === key)) return own()
     const question = { id: keyIdOf(rule.name, key), isAccepted: () => Option.isNone(own()), isAlwaysStorable }
-    return referee(question) ? Option.none() : refuse(String(key))
+    return referee(question) ? Option.none() : Option.some(key)
   }, ast.annotations)
 }
 
-const copies = new WeakMap<AST.Annotations, AST.Annotations>()
+const copies = new WeakMap<Tree.Annotations, Tree.Annotations>()
 
 /**
  * A class has its fields in an annotation. The others are copied too, because `unfolded` would take a suspended part for the
  * original if both had the same object.
  */
-const refereedAnnotations = (ast: AST.AST): AST.Annotations => {
+const refereedAnnotations = (ast: Tree.Node): Tree.Annotations => {
   const known = copies.get(ast.annotations)
   if (known !== undefined) return known
   const copy = { ...ast.annotations }
-  const fields = Option.getOrUndefined(AST.getSurrogateAnnotation(ast))
+  const fields = Option.getOrUndefined(Tree.getSurrogateAnnotation(ast))
   for (const key of Reflect.ownKeys(copy)) {
     if (fields !== undefined && copy[key] === fields) copy[key] = refereed(fields)
   }
@@ -83,12 +75,12 @@ const refereedAnnotations = (ast: AST.AST): AST.Annotations => {
 }
 
 /** The Schema whose filters on keys ask the referee. */
-export const refereed: (ast: AST.AST) => AST.AST = rewriting((ast) => {
+export const refereed: (ast: Tree.Node) => Tree.Node = rewriting((ast) => {
   if (ast._tag !== "TypeLiteral" || !filtersKeys(ast)) return ast
-  const signatures = ast.indexSignatures.map(({ isReadonly, parameter, type }) =>
-    new AST.IndexSignature(refereedKey(ast, parameter), type, isReadonly)
+  const signatures = ast.indexSignatures.map(({ parameter, type }) =>
+    new Tree.IndexSignature(refereedKey(ast, parameter), type)
   )
-  return new AST.TypeLiteral(ast.propertySignatures, signatures, ast.annotations)
+  return new Tree.TypeLiteral(ast.propertySignatures, signatures, ast.annotations)
 }, refereedAnnotations)
 
 /**

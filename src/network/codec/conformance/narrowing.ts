@@ -217,8 +217,8 @@ const ofContainers = ({ shape }: Described, parts: ReadonlyArray<Test>): Body =>
       return through(parts, (value, before, walk) => {
         if (!Result.isResult(value)) return
         const earlier = Result.isResult(before) && before._tag === value._tag ? Result.merge(before) : nothing
-        if (Result.isSuccess(value)) walk.part("right", first, value.success, earlier)
-        else walk.part("left", second, value.failure, earlier)
+        if (Result.isSuccess(value)) walk.part("success", first, value.success, earlier)
+        else walk.part("failure", second, value.failure, earlier)
       })
     default: {
       const split = shape.kind === "combine" ? shape.split : undefined

@@ -18,8 +18,8 @@ import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
 import { throughSchema } from "../schema/throughSchema.js"
 import { instanceMakerOf } from "../schema/typeSide.js"
 import { memberOf } from "../schema/unionCodec.js"
-import * as AST from "../tree/SchemaAST.js"
 import * as Schemas from "../tree/Schemas.js"
+import * as Tree from "../tree/SchemaTree.js"
 import type { Codec } from "../types.js"
 import { countingKeys, equalityOf } from "./classKeys.js"
 import { hasFixedLayout, ValueCensus } from "./classValues.js"
@@ -27,7 +27,6 @@ import * as Collections from "./collections.js"
 import { freezeDeep } from "./freezing.js"
 import { isOpaqueClass, opaqueValues } from "./instances.js"
 import { allPartsOf, countingLosses, hasKeyFilterIn, hasLostBytes, keyIdOf } from "./keyLosses.js"
-import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
 import { type Entries, struct } from "./structs.js"
 import { breach, type Conform, nothing, Walk } from "./Walk.js"
@@ -35,9 +34,9 @@ import { breach, type Conform, nothing, Walk } from "./Walk.js"
 export type OfCodec = (codec: Codec<unknown>) => Conform
 
 /** `ofCodec` conforms the declarations that have a codec of their own. */
-export const conformerOfSchema = (root: AST.AST, ofCodec: OfCodec): Conform => {
+export const conformerOfSchema = (root: Tree.Node, ofCodec: OfCodec): Conform => {
   const within = (isParsed: boolean): Part => {
-    const known = new Map<AST.AST, Conform>()
+    const known = new Map<Tree.Node, Conform>()
     return (ast) => {
       const conform = known.get(ast) ?? conformerOf(ast, { go: isParsed ? parsed : direct, parsed, isParsed, ofCodec })
       known.set(ast, conform)
@@ -50,8 +49,8 @@ export const conformerOfSchema = (root: AST.AST, ofCodec: OfCodec): Conform => {
 
 /** The walk for `Walk.census`. `around` returns the one for a part, and leaves out those that do not count. */
 export const censusOfSchema =
-  (around: (ast: AST.AST, makeWalk: () => Conform) => Conform) => (root: AST.AST, ofCodec: OfCodec): Conform => {
-    const known = new Map<AST.AST, Conform>()
+  (around: (ast: Tree.Node, makeWalk: () => Conform) => Conform) => (root: Tree.Node, ofCodec: OfCodec): Conform => {
+    const known = new Map<Tree.Node, Conform>()
     const go: Part = (ast) => {
       const conform = known.get(ast) ??
         around(ast, () => conformerOf(ast, { go, parsed: go, isParsed: false, ofCodec }))
@@ -61,17 +60,17 @@ export const censusOfSchema =
     return go(root)
   }
 
-type Part = (ast: AST.AST) => Conform
+type Part = (ast: Tree.Node) => Conform
 
 interface Context {
   readonly go: Part
-  /** For the elements of Effect's collections, which the parser of Effect encodes and decodes. */
+  /** For the elements of Effect's collections, which `../tree/parser.ts` encodes and decodes. */
   readonly parsed: Part
   readonly isParsed: boolean
   readonly ofCodec: OfCodec
 }
 
-const conformerOf = (ast: AST.AST, context: Context): Conform => {
+const conformerOf = (ast: Tree.Node, context: Context): Conform => {
   switch (ast._tag) {
     case "StringKeyword":
     case "TemplateLiteral":
@@ -121,7 +120,7 @@ const lazily = (make: () => Conform): Conform => {
 }
 
 /** For values whose parts are unknown here. */
-const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
+const whole = (ast: Tree.Node, nodeOf = (go: Compile) => go(ast)): Conform => {
   const by = (keepsKeys: boolean) => lazily(() => roundTrip(nodeOf(compiler(true, keepsKeys))))
   const [keeping, dropping] = [by(true), by(false)]
   let keeper: Node | undefined
@@ -152,7 +151,7 @@ const whole = (ast: AST.AST, nodeOf = (go: Compile) => go(ast)): Conform => {
   )
 }
 
-const oneOf = (ast: AST.AST, values: ReadonlyArray<unknown>): Conform => (value, _, walk) => {
+const oneOf = (ast: Tree.Node, values: ReadonlyArray<unknown>): Conform => (value, _, walk) => {
   const at = values.indexOf(value)
   return at < 0 ? walk.expect(String(ast), value) : values[at]
 }
@@ -180,11 +179,11 @@ const unknownRecord = nested(struct([], { conform: unknown }))
 const other = roundTrip(anything)
 
 /** A value that breaks a filter has an encoding, so the caller of the walk decides about it. */
-const refined = (ast: AST.Refinement, from: Conform): Conform => {
+const refined = (ast: Tree.Refinement, from: Conform): Conform => {
   const reason = notA(ast) + breach
   const passes = (value: unknown): boolean => {
     try {
-      return Option.isNone(ast.filter(value, AST.defaultParseOption, ast))
+      return Option.isNone(ast.filter(value))
     } catch {
       return false
     }
@@ -197,7 +196,7 @@ const refined = (ast: AST.Refinement, from: Conform): Conform => {
   }
 }
 
-const tuple = (ast: AST.TupleType, go: Part): Conform => {
+const tuple = (ast: Tree.TupleType, go: Part): Conform => {
   const elements = ast.elements.map(({ type }) => go(type))
   const [repeated, ...trailing] = ast.rest.map(({ type }) => go(type))
   if (repeated !== undefined && elements.length + trailing.length === 0) return Collections.array(repeated)
@@ -221,7 +220,7 @@ const tuple = (ast: AST.TupleType, go: Part): Conform => {
   }
 }
 
-const typeLiteral = (ast: AST.TypeLiteral, { go, isParsed }: Context, isClass: boolean): Conform => {
+const typeLiteral = (ast: Tree.TypeLiteral, { go, isParsed }: Context, isClass: boolean): Conform => {
   const [signature] = ast.indexSignatures
   if (isOdd(ast) || signature?.parameter._tag === "SymbolKeyword") return whole(ast)
   const fields = ast.propertySignatures.map(({ isOptional, name, type }) => ({
@@ -236,7 +235,7 @@ const typeLiteral = (ast: AST.TypeLiteral, { go, isParsed }: Context, isClass: b
   )
 }
 
-const entriesOf = (record: AST.TypeLiteral, { parameter, type }: AST.IndexSignature, go: Part): Entries => {
+const entriesOf = (record: Tree.TypeLiteral, { parameter, type }: Tree.IndexSignature, go: Part): Entries => {
   const [filters, isEqual] = [ownFiltersOf(parameter), equalityOf(() => compiler(true)(type))]
   return {
     key: recordKey(record, parameter),
@@ -245,7 +244,7 @@ const entriesOf = (record: AST.TypeLiteral, { parameter, type }: AST.IndexSignat
   }
 }
 
-const recordKey = (record: AST.TypeLiteral, ast: AST.AST): Conform | undefined => {
+const recordKey = (record: Tree.TypeLiteral, ast: Tree.Node): Conform | undefined => {
   if (ast._tag === "StringKeyword") return undefined
   const [isKey, isKept] = [Schemas.guardOf(ast), Schemas.guardOf(storedKeysOf(record))]
   const isValid = Option.liftThrowable(isKey)
@@ -265,7 +264,7 @@ const recordKey = (record: AST.TypeLiteral, ast: AST.AST): Conform | undefined =
   }
 }
 
-const union = (ast: AST.Union, { go }: Context): Conform => {
+const union = (ast: Tree.Union, { go }: Context): Conform => {
   const members = ast.types.map(go)
   const [keeping, dropping] = [true, false].map((keepsKeys) => memberOf(ast, { isStored: true, keepsKeys }))
   const valid = memberOf(ast, { isStored: false, keepsKeys: false })
@@ -296,13 +295,13 @@ const union = (ast: AST.Union, { go }: Context): Conform => {
   })
 }
 
-const isPrimitive = (ast: AST.AST): boolean => {
+const isPrimitive = (ast: Tree.Node): boolean => {
   if (ast._tag === "Refinement") return isPrimitive(ast.from)
   if (ast._tag === "Transformation") return isPrimitive(ast.to)
   return primitives.includes(ast._tag)
 }
 
-const primitives: ReadonlyArray<AST.AST["_tag"]> = [
+const primitives: ReadonlyArray<Tree.Node["_tag"]> = [
   "UndefinedKeyword",
   "Literal",
   "Enums",
@@ -313,7 +312,7 @@ const primitives: ReadonlyArray<AST.AST["_tag"]> = [
   "BigIntKeyword"
 ]
 
-const declaration = (ast: AST.Declaration, context: Context): Conform => {
+const declaration = (ast: Tree.Declaration, context: Context): Conform => {
   const own = ast.annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
   if (own !== undefined) return context.ofCodec(own)
   const [first, second] = isKnown(ast) ? ast.typeParameters.map(context.go) : []
@@ -321,7 +320,7 @@ const declaration = (ast: AST.Declaration, context: Context): Conform => {
     case "effect/Option":
       return option(first!) // each type constructor has its parameters, here and below
     case "effect/Either":
-      return either(first!, second!)
+      return result(first!, second!)
     case "ReadonlyMap":
       return Collections.map(first!, second!)
     case "ReadonlySet":
@@ -331,7 +330,7 @@ const declaration = (ast: AST.Declaration, context: Context): Conform => {
     case "Date":
       return date
   }
-  const surrogate = Option.getOrUndefined(AST.getSurrogateAnnotation(ast))
+  const surrogate = Option.getOrUndefined(Tree.getSurrogateAnnotation(ast))
   if (surrogate !== undefined) return instance(ast, surrogate, context, instanceMakerOf(ast, surrogate))
   const schema = schemaOf(ast)
   return schema === undefined ? whole(ast) : context.go(schema)
@@ -345,13 +344,13 @@ const option = (inner: Conform): Conform => (value, before, walk) => {
   return Object.is(conformed, value.value) ? value : Option.some(conformed)
 }
 
-const either = (right: Conform, left: Conform): Conform => (value, before, walk) => {
-  if (!Result.isResult(value)) return walk.expect("an Either", value)
+const result = (success: Conform, failure: Conform): Conform => (value, before, walk) => {
+  if (!Result.isResult(value)) return walk.expect("a Result", value)
   const one = Result.merge(value)
   const earlier = Result.isResult(before) && before._tag === value._tag ? Result.merge(before) : nothing
-  const isRight = Result.isSuccess(value)
-  const conformed = walk.part(isRight ? "right" : "left", isRight ? right : left, one, earlier)
-  return Object.is(conformed, one) ? value : isRight ? Result.succeed(conformed) : Result.fail(conformed)
+  const isSuccess = Result.isSuccess(value)
+  const conformed = walk.part(isSuccess ? "success" : "failure", isSuccess ? success : failure, one, earlier)
+  return Object.is(conformed, one) ? value : isSuccess ? Result.succeed(conformed) : Result.fail(conformed)
 }
 
 const bytes: Conform = (value, _, walk) => {
@@ -365,7 +364,7 @@ const date: Conform = (value, _, walk) => {
 }
 
 /** An instance of a class is created again from its fields, as decoding does. */
-const instance = (ast: AST.AST, of: AST.AST, context: Context, make: (fields: unknown) => unknown): Conform => {
+const instance = (ast: Tree.Node, of: Tree.Node, context: Context, make: Tree.Parse): Conform => {
   const fields = lazily(() => {
     const plain = of._tag === "Transformation" && !context.isParsed ? structOf(of) : of
     return plain?._tag === "TypeLiteral" ? typeLiteral(plain, context, true) : context.go(of)
@@ -378,7 +377,7 @@ const instance = (ast: AST.AST, of: AST.AST, context: Context, make: (fields: un
       return value
     }
     const made = make(fields(value, before, walk))
-    if (!Result.isResult(made) || Result.isFailure(made)) return walk.fail(`a filter of ${ast} refuses a part of it`)
+    if (Result.isFailure(made)) return walk.fail(`a filter of ${ast} refuses a part of it`)
     if (!isPlain(value) && Object.getPrototypeOf(made.success) !== Object.getPrototypeOf(value)) {
       walk.warn(`an instance of another class is stored as ${String(ast)}`)
     }
@@ -386,17 +385,14 @@ const instance = (ast: AST.AST, of: AST.AST, context: Context, make: (fields: un
   }
 }
 
-const structOf = (ast: AST.Transformation): AST.TypeLiteral | undefined =>
-  ast.to._tag === "TypeLiteral" ? new AST.TypeLiteral(propertiesOf(ast), ast.to.indexSignatures) : undefined
+const structOf = (ast: Tree.Transformation): Tree.TypeLiteral | undefined =>
+  ast.to._tag === "TypeLiteral" ? new Tree.TypeLiteral(propertiesOf(ast), ast.to.indexSignatures) : undefined
 
-const transformation = (ast: AST.Transformation, context: Context): Conform => {
+const transformation = (ast: Tree.Transformation, context: Context): Conform => {
   const { go, isParsed, parsed } = context
   const { from, to } = ast
   const known = to._tag === "Declaration" ? collection(ast, to, parsed) : undefined
   if (known !== undefined) return known
-  if (to._tag === "Declaration" && constructorOf(to) === "Data" && isTypeOf(from, to.typeParameters[0])) {
-    return data(parsed(from))
-  }
   const found = to._tag === "Declaration" ? classOf(ast, to) : undefined
   if (found !== undefined && (!isParsed || from._tag === "TypeLiteral")) {
     return instance(to, isParsed ? from : found.fields, context, found.make)
@@ -411,15 +407,14 @@ const transformation = (ast: AST.Transformation, context: Context): Conform => {
  * A positional census looks into the value that a transformation encodes, so that only its refused keys must stay. So does one of
  * values, which must not count bytes.
  */
-const unwrapping = (ast: AST.Transformation, go: Part): Conform => {
+const unwrapping = (ast: Tree.Transformation, go: Part): Conform => {
   const [{ transformation }, opaque, inner] = [ast, whole(ast), lazily(() => go(ast.from))]
-  if (!AST.isFinalTransformation(transformation) || hasKeyFilterIn(ast.to)) return opaque
-  const unwrapped = (value: unknown): unknown => {
-    const encoded: unknown = Result.getOrUndefined(
-      Result.try(() => transformation.encode(value, AST.defaultParseOption, ast, value))
+  if (!Tree.isFinalTransformation(transformation) || hasKeyFilterIn(ast.to)) return opaque
+  const unwrapped = (value: unknown): unknown =>
+    Result.try(() => transformation.encode(value)).pipe(
+      Result.flatMap((encoded) => encoded),
+      Result.getOrElse(() => nothing)
     )
-    return Result.isResult(encoded) && Result.isSuccess(encoded) ? encoded.success : nothing
-  }
   return (value, before, walk) => {
     const looksInside = walk.census?.isPositional === true || walk.census instanceof ValueCensus
     const content = looksInside ? unwrapped(value) : nothing
@@ -430,16 +425,16 @@ const unwrapping = (ast: AST.Transformation, go: Part): Conform => {
 }
 
 /** A transformation of the user may make other elements of those that it decodes. */
-const isTypeOf = (part: AST.AST, type: AST.AST | undefined): boolean => String(AST.typeAST(part)) === String(type)
+const isTypeOf = (part: Tree.Node, type: Tree.Node | undefined): boolean => String(Tree.typeAST(part)) === String(type)
 
 /** The collections of Effect that their Schemas encode as arrays. */
-const collection = (ast: AST.Transformation, to: AST.Declaration, parsed: Part): Conform | undefined => {
+const collection = (ast: Tree.Transformation, to: Tree.Declaration, parsed: Part): Conform | undefined => {
   const { from } = ast
   const item = from._tag === "TupleType" && from.elements.length === 0 && from.rest.length === 1
     ? from.rest[0]!.type
     : undefined
   const [key, member] = item?._tag === "TupleType" ? item.elements.map(({ type }) => type) : []
-  const has = (...parts: ReadonlyArray<AST.AST>) => parts.every((part, i) => isTypeOf(part, to.typeParameters[i]))
+  const has = (...parts: ReadonlyArray<Tree.Node>) => parts.every((part, i) => isTypeOf(part, to.typeParameters[i]))
   if (item === undefined || to.annotations[AnnotationId] !== undefined) return undefined
   switch (constructorOf(to)) {
     case "effect/HashMap":
@@ -449,6 +444,6 @@ const collection = (ast: AST.Transformation, to: AST.Declaration, parsed: Part):
     case "effect/Chunk":
       return has(item) ? Collections.chunk(parsed(item)) : undefined
     default:
-      return has(item) ? retiredCollection(constructorOf(to), ast, () => parsed(item)) : undefined
+      return undefined
   }
 }

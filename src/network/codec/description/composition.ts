@@ -5,7 +5,7 @@
 import { type Combination, combinations, compositions, derivations, originalOf } from "../derivations.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { type Defaults, defaultsOf, noDefaults } from "../schema/defaults.js"
-import type * as AST from "../tree/SchemaAST.js"
+import type * as Tree from "../tree/SchemaTree.js"
 import type { Codec } from "../types.js"
 import { describe, type Side } from "./description.js"
 import { detailed } from "./detail.js"
@@ -84,7 +84,7 @@ const fieldsOf = (split: Combination["split"], count: number): ReadonlyArray<str
   }
 }
 
-const ofSchema = (plain: Described, ast: AST.AST): Side => {
+const ofSchema = (plain: Described, ast: Tree.Node): Side => {
   const parts: Array<Pick<Side, "defaults">> = [{ defaults: defaultsOf(ast) }]
   const node = detailed(plain, ast, ({ annotations }) => {
     const codec = annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this

@@ -9,15 +9,15 @@
 import * as Result from "effect/Result"
 import { notA } from "../schema/hints.js"
 import { isMember, markersIn, type Source, View } from "../schema/sources.js"
-import type * as AST from "../tree/SchemaAST.js"
 import * as Schemas from "../tree/Schemas.js"
+import type * as Tree from "../tree/SchemaTree.js"
 import { type Described, follow, type Rule, type Shape, withParts } from "./shape.js"
 import { bare } from "./typeNames.js"
 
 /** Returns the detailed shape of the codec with which a declaration is annotated, if that codec has a description. */
-export type Inside = (ast: AST.Declaration) => Described | undefined
+export type Inside = (ast: Tree.Declaration) => Described | undefined
 
-export const detailed = (root: Described, ast: AST.AST, inside: Inside): Described => {
+export const detailed = (root: Described, ast: Tree.Node, inside: Inside): Described => {
   const numbers = new Map<object, number>()
   const numberOf = (one: object): number => numbers.get(one) ?? numbers.set(one, numbers.size).get(one)!
   const known = new Map<string, Described>()
@@ -27,7 +27,7 @@ export const detailed = (root: Described, ast: AST.AST, inside: Inside): Describ
     if (sources.length === 0) return node
     if (shape.kind === "padded") return { ...node, shape: { ...shape, of: go(shape.of, sources) } }
     const view = new View(sources, bare(node).base.shape)
-    // Each cycle of a shape has a suspended node, but Effect derives the Type side of a cycle without end.
+    // Each cycle of a shape has a suspended node, but the Type side of a cycle has no end.
     const key = isSuspended(node)
       ? `${numberOf(node)} ${JSON.stringify(view.markers)} ${JSON.stringify(view.filters)}`
       : [numberOf(node), ...sources.map(({ ast, isEncoded }) => `${numberOf(ast)} ${isEncoded}`)].join()
@@ -38,7 +38,7 @@ export const detailed = (root: Described, ast: AST.AST, inside: Inside): Describ
     return Object.assign(box, describeNode(node, view, sources.find(({ isEncoded }) => isEncoded)?.ast))
   }
 
-  const describeNode = (node: Described, view: View, encoded: AST.AST | undefined): Described => {
+  const describeNode = (node: Described, view: View, encoded: Tree.Node | undefined): Described => {
     const { base, rules } = bare(node)
     const used = new Set<Source>()
     const whole = { ...base, shape: partsOf(base, view, used) }
@@ -124,7 +124,7 @@ const without = (rules: ReadonlyArray<Rule>, others: ReadonlyArray<Rule>): Reado
 }
 
 /** The codec of an encoded side has no filters. This decoder applies those of the Schema. */
-const checking = (decode: NonNullable<Described["decode"]>, ast: AST.AST): NonNullable<Described["decode"]> => {
+const checking = (decode: NonNullable<Described["decode"]>, ast: Tree.Node): NonNullable<Described["decode"]> => {
   const parse = Schemas.decoderOf(ast)
   return (reader) => {
     const value = decode(reader)

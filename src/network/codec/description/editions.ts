@@ -1,69 +1,66 @@
-/** The types whose bytes are equal in both editions of Effect, and whose values behave differently there. */
+/** The types whose stored bytes have stayed the same since Effect 3, and whose values now behave differently. */
 import * as Result from "effect/Result"
+import { invalidDateAdvice } from "../schema/hints.js"
 import type { Difference } from "../translation/differences.js"
 import { validDate } from "../translation/refinements.js"
 import { type Description, readSide } from "./description.js"
-import { placesIn } from "./places.js"
-import type { Described, Rule } from "./shape.js"
+import { type Place, placesIn } from "./places.js"
+import type { Described } from "./shape.js"
 import { bare, isImplied, say } from "./typeNames.js"
 
 /** The major version of Effect. */
 export type Edition = 3 | 4
 
-/** A description, and the edition that has made it. One that does not say counts as made by Effect 3. */
+/** A description, and the version that has made it. One that does not say counts as made by Effect 3. */
 export interface InEdition {
   readonly description: Description
   readonly effect?: Edition | undefined
 }
 
-/** What a move from one edition to the other may change, although `check` finds nothing. Empty within one edition. */
+/** What a move from Effect 3 may change, although `check` finds nothing. Empty for any other pair of releases. */
 export const editionDifferences = (before: InEdition, after: InEdition): ReadonlyArray<Difference> => {
-  const [from, to] = [before.effect ?? 3, after.effect ?? 3]
-  if (from === to) return []
-  const [old, next] = [before, after].map(({ description }) =>
-    placesIn(Result.getOrThrowWith(readSide(description), (reason) => new TypeError(reason)).node)
-  )
-  const visible = new Set((to === 4 ? next! : old!).flatMap(({ node }) => brandsOf(bare(node).rules)))
-  const found = [
-    ...old!.map((place) => ({ ...place, problems: problemsOf(place.node, to) })),
-    ...(to === 4 ? old! : next!).map((place) => ({
-      ...place,
-      problems: brandsOf(bare(place.node).rules).filter((brand) => !visible.has(brand)).map(hidden)
-    }))
-  ]
-  return found.flatMap(({ node, path, problems }) =>
-    problems.map((problem) => ({
-      path,
-      before: `${say(node)} on Effect ${from}`,
-      after: `${say(node)} on Effect ${to}`,
-      message: `${path || "The value"} ${problem}`
-    }))
+  if (before.effect === 4 || after.effect !== 4) return []
+  const visible = new Set(placesOf(after).flatMap(({ node }) => brandsOf(node)))
+  const hiddenAt = (node: Described) => brandsOf(node).filter((brand) => !visible.has(brand)).map(hidden)
+  const places = placesOf(before)
+  return [problemsOf, hiddenAt].flatMap((find) =>
+    places.flatMap(({ node, path }) =>
+      find(node).map((problem) => ({
+        path,
+        before: `${say(node)} on Effect 3`,
+        after: `${say(node)} on Effect 4`,
+        message: `${path || "The value"} ${problem}`
+      }))
+    )
   )
 }
 
-const brandsOf = (rules: ReadonlyArray<Rule>): ReadonlyArray<string> =>
-  rules.flatMap((rule) => "brand" in rule ? [rule.brand] : [])
+const placesOf = ({ description }: InEdition): ReadonlyArray<Place> =>
+  placesIn(Result.getOrThrowWith(readSide(description), (reason) => new TypeError(reason)).node)
+
+const brandsOf = (node: Described): ReadonlyArray<string> =>
+  bare(node).rules.flatMap((rule) => "brand" in rule ? [rule.brand] : [])
 
 const hidden = (brand: string): string =>
   `has the brand ${brand} only on Effect 3. Effect 4 hides a brand behind \`suspend\`, so a replaced one is not seen.`
 
-const problemsOf = (node: Described, to: Edition): ReadonlyArray<string> => {
+const problemsOf = (node: Described): ReadonlyArray<string> => {
   const { base: { shape }, rules } = bare(node)
   if (shape.kind === "encoded" && /effect\/Hash(Map|Set)$/.test(shape.by)) {
     const key = keyOf(shape.of, shape.by.endsWith("Map"))
     return [
-      "iterates in another order in each edition. Sort its entries wherever a state or a result depends on the order.",
+      "iterates in another order than on Effect 3. Sort its entries wherever a state or a result depends on the order.",
       ...key !== undefined && hasPlainObject(key)
         ? [
           "has objects as keys, which Effect 3 compares by reference and Effect 4 by their contents. " +
-          "Migrate to keys that are strings or numbers on Effect 3 first."
+          "A stored collection with equal keys is refused. To keep all its entries, migrate from a Schema that reads it as an array " +
+          "(docs/reference/effect-3.md)."
         ]
         : []
     ]
   }
-  if (to === 3) return []
   if (shape.kind === "date" && !validDate.some((rule) => isImplied(rule, rules))) {
-    return ["may hold an invalid date, which Effect 4 refuses. Replace such values first."]
+    return [`may hold an invalid date, which Effect 4 refuses. ${invalidDateAdvice}.`]
   }
   return rules.some((rule) => "name" in rule && rule.name.includes(anyUuid))
     ? ["may hold a UUID without a valid version, which `isUUID()` refuses. `isGUID()` accepts all of them."]
@@ -82,7 +79,7 @@ const keyOf = (list: Described, hasPairs: boolean): Described | undefined => {
   return pair.kind === "tuple" ? pair.elements[0]?.of : undefined
 }
 
-/** Both editions compare the instances of a class of `Schema` by their fields. */
+/** Effect 3 compared the instances of a class of `Schema` by their fields too. */
 const hasPlainObject = (key: Described): boolean =>
   placesIn(key).some(({ node }) => {
     const { shape } = bare(node).base

@@ -4,8 +4,8 @@
  */
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
+import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaParser from "effect/SchemaParser"
-import * as OldParseResult from "../../../old/ParseResult.js"
 import type { Content, Part } from "./parts.js"
 import { containers, leaves } from "./shape.js"
 
@@ -52,4 +52,4 @@ const decodeDescription = SchemaParser.decodeUnknownResult(Schema.Struct({
 }))
 
 export const read = (json: unknown): Result.Result<Content, string> =>
-  Result.mapError(decodeDescription(json), (issue) => OldParseResult.TreeFormatter.formatIssueSync(issue))
+  Result.mapError(decodeDescription(json), SchemaIssue.makeFormatterDefault())

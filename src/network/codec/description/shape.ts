@@ -5,7 +5,7 @@
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import type { Reader, Writer } from "../bytes.js"
-import * as AST from "../tree/SchemaAST.js"
+import * as Tree from "../tree/SchemaTree.js"
 import type { Codec } from "../types.js"
 
 export interface Described {
@@ -161,7 +161,7 @@ export type Rule =
   | { readonly brand: string }
   | { readonly meaning: string }
 
-export const constantOf = (value: AST.LiteralValue | symbol | undefined): Constant => ({
+export const constantOf = (value: Tree.LiteralValue | symbol | undefined): Constant => ({
   kind: "constant",
   type: value === null ? "null" : typeof value as Constant["type"], // neither objects nor functions are literals
   text: Object.is(value, -0) ? "-0" : String(value)
@@ -254,19 +254,19 @@ export const follow = (node: Described): Described => {
 export const EncodingId: unique symbol = Symbol.for("synod/Codec/encoding")
 
 /** Adds the brands of a Schema, or its encoding, to a node. They take no bytes. */
-export const branded = <N extends Described>(ast: AST.AST, node: N): N => {
+export const branded = <N extends Described>(ast: Tree.Node, node: N): N => {
   const encoding = ast.annotations[EncodingId]
   if (typeof encoding === "string") return { ...node, shape: { kind: "encoded", by: encoding, of: { ...node } } }
   const rules = brandsIn(ast)
   return rules.length === 0 ? node : { ...node, shape: { kind: "refined", rules, of: { ...node } } }
 }
 
-export const brandsIn = (ast: AST.AST): ReadonlyArray<Rule> =>
-  Option.getOrElse(AST.getBrandAnnotation(ast), () => []).map((brand) => ({ brand: String(brand) }))
+export const brandsIn = (ast: Tree.Node): ReadonlyArray<Rule> =>
+  Option.getOrElse(Tree.getBrandAnnotation(ast), () => []).map((brand) => ({ brand: String(brand) }))
 
-export const ruleOf = (ast: AST.Refinement): Rule => {
-  const schema = Option.getOrUndefined(AST.getJSONSchemaAnnotation(ast)) as Record<string, unknown> | undefined
-  const isBuiltIn = Option.isSome(AST.getSchemaIdAnnotation(ast))
+export const ruleOf = (ast: Tree.Refinement): Rule => {
+  const schema = Option.getOrUndefined(Tree.getJSONSchemaAnnotation(ast)) as Record<string, unknown> | undefined
+  const isBuiltIn = Option.isSome(Tree.getSchemaIdAnnotation(ast))
   const limits: Record<string, number> = {}
   for (const [key, limit] of Object.entries(schema ?? {})) {
     if (typeof limit === "number") limits[key] = limit
@@ -277,9 +277,9 @@ export const ruleOf = (ast: AST.Refinement): Rule => {
   return { name: typeof pattern === "string" ? `${nameOf(ast)} /${pattern}/` : nameOf(ast) }
 }
 
-/** The name of a part of a Schema: its identifier, or the text that Effect prints for it. */
-export const nameOf = (ast: AST.AST): string => {
-  const constructor = ast.annotations[AST.TypeConstructorAnnotationId]
+/** The name of a part of a Schema: its identifier, or the text of its node. */
+export const nameOf = (ast: Tree.Node): string => {
+  const constructor = ast.annotations[Tree.TypeConstructorAnnotationId]
   if (Predicate.hasProperty(constructor, "_tag")) return String(constructor._tag)
-  return Option.getOrElse(AST.getIdentifierAnnotation(ast), () => String(ast))
+  return Option.getOrElse(Tree.getIdentifierAnnotation(ast), () => String(ast))
 }

@@ -1,12 +1,12 @@
 /**
- * The codecs of declarations with known content: Option, Either, ReadonlyMap, ReadonlySet, Uint8Array and Date,
+ * The codecs of declarations with known content: Option, Result, ReadonlyMap, ReadonlySet, Uint8Array and Date,
  * recognised by their type constructor, and declarations with their own codec.
  */
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import { nameOf } from "../description/shape.js"
-import * as AST from "../tree/SchemaAST.js"
+import * as Tree from "../tree/SchemaTree.js"
 import type { Codec } from "../types.js"
 import { type Compile, type Node, padded } from "./node.js"
 
@@ -21,16 +21,16 @@ export const AnnotationId: unique symbol = Symbol.for("synod/Codec")
 
 const known = ["effect/Option", "effect/Either", "ReadonlyMap", "ReadonlySet", "Uint8Array", "Date"]
 
-export const isKnown = ({ annotations }: AST.Declaration): boolean => {
-  const constructor = annotations[AST.TypeConstructorAnnotationId]
+export const isKnown = ({ annotations }: Tree.Declaration): boolean => {
+  const constructor = annotations[Tree.TypeConstructorAnnotationId]
   return annotations[AnnotationId] !== undefined ||
     (Predicate.hasProperty(constructor, "_tag") && known.includes(String(constructor._tag)))
 }
 
-export const isBytes = ({ annotations }: AST.Declaration): boolean =>
-  Predicate.isTagged(annotations[AST.TypeConstructorAnnotationId], "Uint8Array")
+export const isBytes = ({ annotations }: Tree.Declaration): boolean =>
+  Predicate.isTagged(annotations[Tree.TypeConstructorAnnotationId], "Uint8Array")
 
-export const compile = (ast: AST.Declaration, go: Compile): Node | undefined => {
+export const compile = (ast: Tree.Declaration, go: Compile): Node | undefined => {
   const own = ast.annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
   if (own !== undefined) {
     return {
@@ -40,7 +40,7 @@ export const compile = (ast: AST.Declaration, go: Compile): Node | undefined => 
       shape: { kind: "codec", format: own.format ?? nameOf(ast), codec: own }
     }
   }
-  const annotation = ast.annotations[AST.TypeConstructorAnnotationId]
+  const annotation = ast.annotations[Tree.TypeConstructorAnnotationId]
   const [first, second] = ast.typeParameters
   switch (Predicate.hasProperty(annotation, "_tag") ? annotation._tag : undefined) {
     case "effect/Option":
@@ -83,17 +83,17 @@ const option = (inner: Node): Node => ({
   shape: { kind: "option", of: [inner] }
 })
 
-/** The type parameters of Either are [right, left]. */
-const either = (right: Node, left: Node): Node => ({
+/** Descriptions call a `Result` "either". */
+const either = (success: Node, failure: Node): Node => ({
   encode: (value, writer) => {
     const self = value as Result.Result<unknown, unknown>
     writer.boolean(Result.isSuccess(self))
-    if (Result.isSuccess(self)) right.encode(self.success, writer)
-    else left.encode(self.failure, writer)
+    if (Result.isSuccess(self)) success.encode(self.success, writer)
+    else failure.encode(self.failure, writer)
   },
-  decode: (reader) => reader.boolean() ? Result.succeed(right.decode(reader)) : Result.fail(left.decode(reader)),
+  decode: (reader) => reader.boolean() ? Result.succeed(success.decode(reader)) : Result.fail(failure.decode(reader)),
   isEmpty: false,
-  shape: { kind: "either", of: [right, left] }
+  shape: { kind: "either", of: [success, failure] }
 })
 
 const map = (key: Node, member: Node): Node => ({

@@ -6,7 +6,7 @@ import * as Option from "effect/Option"
 import { Buffer } from "node:buffer"
 import { bytesOf } from "../bytes.js"
 import type { Described, Field, Struct } from "../description/shape.js"
-import type * as AST from "../tree/SchemaAST.js"
+import type * as Tree from "../tree/SchemaTree.js"
 import { propertiesOf, unfolded } from "./sides.js"
 
 /** The defaults of a struct by field. They are found by the property signatures that the struct was derived from. */
@@ -78,9 +78,9 @@ const awaitNextMillisecond = (): void => {
   stoppedAt = start
 }
 
-export const defaultsOf = (root: AST.AST): Defaults => {
+export const defaultsOf = (root: Tree.Node): Defaults => {
   const found = new Map<object, Map<string, () => unknown>>()
-  const seen = new Set<AST.AST>()
+  const seen = new Set<Tree.Node>()
   const waiting = [root]
   for (let ast = waiting.pop(); ast !== undefined; ast = waiting.pop()) {
     if (seen.has(ast)) continue
@@ -92,7 +92,7 @@ export const defaultsOf = (root: AST.AST): Defaults => {
 }
 
 /** Keyed by the property signatures of the Type side, which a class shares with the struct that it was created from. */
-const note = (ast: AST.Transformation, found: Map<object, Map<string, () => unknown>>): void => {
+const note = (ast: Tree.Transformation, found: Map<object, Map<string, () => unknown>>): void => {
   const { from, to, transformation } = ast
   if (transformation._tag !== "TypeLiteralTransformation" || from._tag !== "TypeLiteral" || to._tag !== "TypeLiteral") {
     return
@@ -108,7 +108,7 @@ const note = (ast: AST.Transformation, found: Map<object, Map<string, () => unkn
 }
 
 /** The Schemas directly within a Schema. A transformation has only its encoded side here. */
-export const partsOf = (ast: AST.AST): ReadonlyArray<AST.AST> => {
+export const partsOf = (ast: Tree.Node): ReadonlyArray<Tree.Node> => {
   switch (ast._tag) {
     case "Transformation":
     case "Refinement":

@@ -4,23 +4,17 @@
  */
 import * as Predicate from "effect/Predicate"
 import { FormId, type WithForm } from "../tree/declarations.js"
-import * as AST from "../tree/SchemaAST.js"
+import * as Tree from "../tree/SchemaTree.js"
 
-/** The name of a type constructor of Effect. `Data` has no annotation for it. */
-export const constructorOf = (ast: AST.Declaration): string | undefined => {
-  const constructor = ast.annotations[AST.TypeConstructorAnnotationId]
+/** The name of a type constructor of Effect. */
+export const constructorOf = (ast: Tree.Declaration): string | undefined => {
+  const constructor = ast.annotations[Tree.TypeConstructorAnnotationId]
   return Predicate.hasProperty(constructor, "_tag") ? String(constructor._tag) : undefined
 }
 
-/**
- * Whether a type is a value of its own Schema, or can be created only by its own Schema, such as a `SortedSet` from its
- * `Order`.
- */
-export const isEffectType = (ast: AST.Declaration): boolean => FormId in ast.annotations
+/** Whether a type has no layout of its own, and is written in its stored form (`../tree/dataTypes.ts`). */
+export const isEffectType = (ast: Tree.Declaration): boolean => FormId in ast.annotations
 
 /** The Schema of a bare data type with its encoding. */
-export const schemaOf = (ast: AST.Declaration): AST.AST | undefined =>
+export const schemaOf = (ast: Tree.Declaration): Tree.Node | undefined =>
   (ast.annotations[FormId] as WithForm | undefined)?.(ast)
-
-/** `instanceOf` does not name its class, so its first value is refused instead. */
-export const foreignClassOf = (_ast: AST.Declaration): string | undefined => undefined

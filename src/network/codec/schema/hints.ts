@@ -22,6 +22,9 @@ export const notA = (schema: object): string => {
   return `not ${/^[aeio]/i.test(name) ? "an" : "a"} ${name}`
 }
 
+export const invalidDateAdvice =
+  `To replace it, migrate from a Schema that has \`Schema.Date.annotate({ identifier: "DateFromSelf" })\` in its place`
+
 /** Says which value a Schema has refused, and what to do. */
 export const mismatchOf = (schema: object, value: unknown): string => {
   const reason = notA(schema)

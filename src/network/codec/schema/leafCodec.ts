@@ -1,13 +1,13 @@
 /** Codecs of values without parts. */
 import { CodecError, type Reader, type Writer } from "../bytes.js"
 import { constantOf, type Leaf } from "../description/shape.js"
-import type * as AST from "../tree/SchemaAST.js"
 import * as Schemas from "../tree/Schemas.js"
+import type * as Tree from "../tree/SchemaTree.js"
 import * as dynamic from "./dynamicCodec.js"
 import { mismatchOf } from "./hints.js"
 import type { Node } from "./node.js"
 
-/** A typed encoder and decoder as a Node. The AST guarantees that only values of this type arrive. */
+/** A typed encoder and decoder as a Node. The tree guarantees that only values of this type arrive. */
 export const leaf = <A>(
   kind: Leaf,
   encode: (value: A, writer: Writer) => void,
@@ -28,7 +28,7 @@ export const defect: Node = {
     dynamic.encode(value instanceof Error ? dynamic.errorOf(value.name, value.message) : value, writer)
 }
 
-export const constant = (value: AST.LiteralValue | symbol | undefined): Node => ({
+export const constant = (value: Tree.LiteralValue | symbol | undefined): Node => ({
   encode: () => {},
   decode: () => value,
   isEmpty: true,
@@ -36,7 +36,7 @@ export const constant = (value: AST.LiteralValue | symbol | undefined): Node => 
 })
 
 /** No value has an encoding. `Never` has no values, so it may occur anywhere. */
-export const refused = (ast: AST.AST, refusal?: string): Node => {
+export const refused = (ast: Tree.Node, refusal?: string): Node => {
   const fail = (): never => {
     throw new CodecError({ reason: refusal ?? `${String(ast)} has no encoding`, offset: -1 })
   }
@@ -46,7 +46,7 @@ export const refused = (ast: AST.AST, refusal?: string): Node => {
 /** A registered symbol, which every realm finds by its key. Other symbols would differ after decoding. */
 export const symbol: Node = {
   encode: (value, writer) => {
-    const key = Symbol.keyFor(value as symbol) // guaranteed by the AST
+    const key = Symbol.keyFor(value as symbol) // guaranteed by the tree
     if (key === undefined) {
       throw new CodecError({ reason: `${String(value)} has no encoding: use Symbol.for`, offset: -1 })
     }
@@ -57,7 +57,7 @@ export const symbol: Node = {
   shape: { kind: "encoded", by: "Symbol", of: { shape: { kind: "string" } } }
 }
 
-export const checked = (node: Node, ast: AST.AST): Node => {
+export const checked = (node: Node, ast: Tree.Node): Node => {
   const is = Schemas.guardOf(ast)
   return {
     ...node,
@@ -70,7 +70,7 @@ export const checked = (node: Node, ast: AST.AST): Node => {
   }
 }
 
-export const compileEnums = (ast: AST.Enums): Node => {
+export const compileEnums = (ast: Tree.Enums): Node => {
   const values = ast.enums.map((member) => member[1])
   return {
     ...leaf(

@@ -8,41 +8,41 @@ import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import { maxDepth, Writer } from "../bytes.js"
-import * as AST from "../tree/SchemaAST.js"
 import * as Schemas from "../tree/Schemas.js"
+import * as Tree from "../tree/SchemaTree.js"
 import * as dynamic from "./dynamicCodec.js"
 import { constructorOf } from "./effectTypes.js"
 import { fieldIn, hasField } from "./fields.js"
 import { encodedSide } from "./sides.js"
 
 /** The Type side of a Schema, without its filters. */
-const typeOf = (ast: AST.AST): AST.AST =>
+const typeOf = (ast: Tree.Node): Tree.Node =>
   ast._tag === "Refinement" ? typeOf(ast.from) : ast._tag === "Transformation" ? typeOf(ast.to) : ast
 
-const encodingOf = (ast: AST.AST): AST.AST =>
+const encodingOf = (ast: Tree.Node): Tree.Node =>
   ast._tag === "Refinement" || ast._tag === "Transformation" ? encodingOf(ast.from) : ast
 
 /** The fields of a struct or a class. */
-const structOf = (ast: AST.AST): AST.TypeLiteral | undefined => {
-  const surrogate = ast._tag === "Declaration" ? Option.getOrUndefined(AST.getSurrogateAnnotation(ast)) : undefined
+const structOf = (ast: Tree.Node): Tree.TypeLiteral | undefined => {
+  const surrogate = ast._tag === "Declaration" ? Option.getOrUndefined(Tree.getSurrogateAnnotation(ast)) : undefined
   const type = surrogate === undefined ? ast : typeOf(surrogate)
   return type._tag === "TypeLiteral" ? type : undefined
 }
 
-const isOpen = ({ _tag }: AST.AST): boolean =>
+const isOpen = ({ _tag }: Tree.Node): boolean =>
   _tag === "UnknownKeyword" || _tag === "AnyKeyword" || _tag === "ObjectKeyword"
 
-const isEmpty = (struct: AST.TypeLiteral): boolean =>
+const isEmpty = (struct: Tree.TypeLiteral): boolean =>
   struct.propertySignatures.length + struct.indexSignatures.length === 0
 
-const itemsOf = ({ elements, rest }: AST.TupleType): ReadonlyArray<AST.AST> =>
+const itemsOf = ({ elements, rest }: Tree.TupleType): ReadonlyArray<Tree.Node> =>
   [...elements, ...rest].map(({ type }) => type)
 
 /**
  * Whether `first` may accept a value of `other` and drop a part of it. `unfoldings` limits how often a part that
  * contains itself is followed.
  */
-export const mayDrop = (first: AST.AST, other: AST.AST, unfoldings = 3): boolean => {
+export const mayDrop = (first: Tree.Node, other: Tree.Node, unfoldings = 3): boolean => {
   const [a, b] = [typeOf(first), typeOf(other)]
   if (a._tag === "Suspend") return unfoldings === 0 || mayDrop(a.f(), b, unfoldings - 1)
   if (a._tag === "Union") return a.types.some((one) => mayDrop(one, b, unfoldings))
@@ -63,7 +63,7 @@ export const mayDrop = (first: AST.AST, other: AST.AST, unfoldings = 3): boolean
 }
 
 /** Whether the values of a struct may satisfy a field of another one. */
-const mayHave = (struct: AST.TypeLiteral, { isOptional, name, type }: AST.PropertySignature): boolean => {
+const mayHave = (struct: Tree.TypeLiteral, { isOptional, name, type }: Tree.PropertySignature): boolean => {
   if (isOptional) return true
   const field = struct.propertySignatures.find((one) => one.name === name)
   if (field === undefined) return struct.indexSignatures.length > 0
@@ -72,14 +72,18 @@ const mayHave = (struct: AST.TypeLiteral, { isOptional, name, type }: AST.Proper
 }
 
 /** Whether a member may drop a part of a value of another one, on either side of the Schema. */
-export const isOverlapping = ({ types }: AST.Union): boolean =>
+export const isOverlapping = ({ types }: Tree.Union): boolean =>
   [types, types.map(encodedSide)].some((all) => all.some((a, i) => all.some((b, j) => i !== j && mayDrop(a, b))))
 
 /**
  * Returns how many parts of a value each of the Schemas drops, or `Infinity` if the value has another type. Filters do
  * not count. `isEncoded` says that the value belongs to the encoded side.
  */
-export const lossesOf = (members: ReadonlyArray<AST.AST>, value: unknown, isEncoded = false): ReadonlyArray<number> => {
+export const lossesOf = (
+  members: ReadonlyArray<Tree.Node>,
+  value: unknown,
+  isEncoded = false
+): ReadonlyArray<number> => {
   const count = new LossCount(isEncoded ? encodingOf : typeOf)
   return members.map((member) => count.of(member, value))
 }
@@ -90,14 +94,14 @@ const classLoss = 1 / 1_024
 class LossCount {
   private depth = 0
   /**
-   * Each member of a recursive union visits the same parts. Effect derives the Type side of a suspended part anew at
+   * Each member of a recursive union visits the same parts. `typeAST` derives the Type side of a suspended part anew at
    * each place, so its annotations identify it.
    */
-  private readonly known = new Map<AST.Annotations, Map<unknown, number>>()
+  private readonly known = new Map<Tree.Annotations, Map<unknown, number>>()
 
-  constructor(private readonly sideOf: (ast: AST.AST) => AST.AST) {}
+  constructor(private readonly sideOf: (ast: Tree.Node) => Tree.Node) {}
 
-  of(schema: AST.AST, value: unknown): number {
+  of(schema: Tree.Node, value: unknown): number {
     const ast = this.sideOf(schema)
     switch (ast._tag) {
       case "Suspend":
@@ -116,7 +120,7 @@ class LossCount {
     }
   }
 
-  private nested(ast: AST.Suspend, value: unknown): number {
+  private nested(ast: Tree.Suspend, value: unknown): number {
     const losses = this.known.get(ast.annotations) ?? new Map<unknown, number>()
     this.known.set(ast.annotations, losses)
     const loss = losses.get(value) ?? this.deeper(ast.f(), value)
@@ -124,14 +128,14 @@ class LossCount {
     return loss
   }
 
-  private deeper(ast: AST.AST, value: unknown): number {
+  private deeper(ast: Tree.Node, value: unknown): number {
     const loss = ++this.depth > maxDepth ? Infinity : this.of(ast, value)
     this.depth--
     return loss
   }
 
   private fields(
-    { indexSignatures, propertySignatures }: AST.TypeLiteral,
+    { indexSignatures, propertySignatures }: Tree.TypeLiteral,
     value: Record<PropertyKey, unknown>
   ): number {
     let loss = 0
@@ -147,7 +151,7 @@ class LossCount {
     return loss
   }
 
-  private items({ elements, rest }: AST.TupleType, all: ReadonlyArray<unknown>): number {
+  private items({ elements, rest }: Tree.TupleType, all: ReadonlyArray<unknown>): number {
     if (all.length < elements.filter(({ isOptional }) => !isOptional).length) return Infinity
     return sum(all, (one, i) => {
       const item = elements[i] ?? rest[Math.max(0, i - all.length + rest.length)]
@@ -155,10 +159,10 @@ class LossCount {
     })
   }
 
-  private declared(ast: AST.Declaration, value: unknown): number {
+  private declared(ast: Tree.Declaration, value: unknown): number {
     const struct = structOf(ast)
     if (struct !== undefined && Predicate.isObject(value)) {
-      const name = Option.getOrUndefined(AST.getIdentifierAnnotation(ast))
+      const name = Option.getOrUndefined(Tree.getIdentifierAnnotation(ast))
       const isOwn = Predicate.hasProperty(value.constructor, "identifier") && value.constructor.identifier === name
       return this.fields(struct, value) + (isOwn ? 0 : classLoss)
     }
@@ -182,14 +186,14 @@ const isPlain = (value: object): boolean => [Object.prototype, null].includes(Ob
 
 const isData = (value: unknown): boolean => Result.isSuccess(Result.try(() => dynamic.encode(value, new Writer())))
 
-const guards = new WeakMap<AST.AST, (value: unknown) => boolean>()
+const guards = new WeakMap<Tree.Node, (value: unknown) => boolean>()
 
 /** Does not visit the elements of a collection. */
-const is = (ast: AST.AST, value: unknown): boolean => {
+const is = (ast: Tree.Node, value: unknown): boolean => {
   const guard = guards.get(ast) ?? Schemas.guardOf(ast._tag === "Declaration" ? ofAnything(ast) : ast)
   guards.set(ast, guard)
   return guard(value)
 }
 
-const ofAnything = ({ annotations, decodeUnknown, encodeUnknown, typeParameters }: AST.Declaration): AST.AST =>
-  new AST.Declaration(typeParameters.map(() => AST.unknownKeyword), decodeUnknown, encodeUnknown, annotations)
+const ofAnything = ({ annotations, decodeUnknown, encodeUnknown, typeParameters }: Tree.Declaration): Tree.Node =>
+  new Tree.Declaration(typeParameters.map(() => Tree.unknownKeyword), decodeUnknown, encodeUnknown, annotations)

@@ -48,7 +48,7 @@ export const generated = (fields: ReadonlyArray<Coded>): RecordCodec | undefined
 
 export const interpreted = (fields: ReadonlyArray<Coded>): RecordCodec => ({
   encode: (value, writer) => {
-    const record = value as Record<PropertyKey, unknown> // guaranteed by the AST
+    const record = value as Record<PropertyKey, unknown> // guaranteed by the tree
     for (let i = 0; i < fields.length; i++) fields[i]![1].encode(record[fields[i]![0]], writer)
   },
   decode: (reader) => {

@@ -7,7 +7,7 @@
 import * as Option from "effect/Option"
 import { isOwnFilter } from "../description/ownFilters.js"
 import { type Rule, ruleOf } from "../description/shape.js"
-import * as AST from "../tree/SchemaAST.js"
+import * as Tree from "../tree/SchemaTree.js"
 import { rewriting } from "./variants.js"
 
 /** The test of a filter, as far as its description gives it. That of a pattern lacks its flags. */
@@ -32,15 +32,15 @@ const patternIn = (name: string): string | undefined => {
 }
 
 /** Returns the Schema of the keys that a stored record keeps. The record must have one index signature. */
-export const storedKeysOf = ({ indexSignatures, propertySignatures }: AST.TypeLiteral): AST.AST => {
-  // the parser of Effect would otherwise take a named field for an entry too
+export const storedKeysOf = ({ indexSignatures, propertySignatures }: Tree.TypeLiteral): Tree.Node => {
+  // the parser would otherwise take a named field for an entry too
   const isField = (key: unknown) => propertySignatures.some(({ name }) => name === key)
-  const relaxed = (ast: AST.AST): AST.AST => {
+  const relaxed = (ast: Tree.Node): Tree.Node => {
     if (ast._tag !== "Refinement") return ast
     const isOpaque = keyTestOf(ruleOf(ast)) === undefined
-    return new AST.Refinement(
+    return new Tree.Refinement(
       relaxed(ast.from),
-      (key, options, self) => isOpaque && !isField(key) ? Option.none() : ast.filter(key, options, self),
+      (key) => isOpaque && !isField(key) ? Option.none() : ast.filter(key),
       ast.annotations
     )
   }
@@ -50,18 +50,18 @@ export const storedKeysOf = ({ indexSignatures, propertySignatures }: AST.TypeLi
 /** The Schema whose records keep those keys. Among several index signatures, the filters choose the type of a value, and stay. */
 export const keepingKeys = rewriting((ast) => {
   if (ast._tag !== "TypeLiteral" || ast.indexSignatures.length !== 1) return ast
-  const { isReadonly, type } = ast.indexSignatures[0]!
-  const signature = new AST.IndexSignature(storedKeysOf(ast), type, isReadonly)
-  return new AST.TypeLiteral(ast.propertySignatures, [signature], ast.annotations)
+  const { type } = ast.indexSignatures[0]!
+  const signature = new Tree.IndexSignature(storedKeysOf(ast), type)
+  return new Tree.TypeLiteral(ast.propertySignatures, [signature], ast.annotations)
 })
 
 export interface OwnFilter {
   readonly name: string
-  readonly ast: AST.Refinement
+  readonly ast: Tree.Refinement
 }
 
 /** The application's filters on a key. */
-export const ownFiltersOf = (key: AST.AST): ReadonlyArray<OwnFilter> => {
+export const ownFiltersOf = (key: Tree.Node): ReadonlyArray<OwnFilter> => {
   if (key._tag !== "Refinement") return []
   const rule = ruleOf(key)
   return [..."name" in rule && isOwnFilter(rule) ? [{ name: rule.name, ast: key }] : [], ...ownFiltersOf(key.from)]
@@ -69,14 +69,14 @@ export const ownFiltersOf = (key: AST.AST): ReadonlyArray<OwnFilter> => {
 
 /** A filter that throws refuses the key. */
 export const refuses = ({ ast }: OwnFilter, key: unknown): boolean =>
-  !Option.exists(Option.liftThrowable(() => ast.filter(key, AST.defaultParseOption, ast))(), Option.isNone)
+  !Option.exists(Option.liftThrowable(() => ast.filter(key))(), Option.isNone)
 
-export const isFiltered = (key: AST.AST): boolean => ownFiltersOf(key).length > 0
+export const isFiltered = (key: Tree.Node): boolean => ownFiltersOf(key).length > 0
 
 /** True for a struct or a record that has a filter of the application on its keys. */
-export const filtersKeys = (ast: AST.AST): boolean =>
+export const filtersKeys = (ast: Tree.Node): boolean =>
   ast._tag === "TypeLiteral" && ast.indexSignatures.some(({ parameter }) => isFiltered(parameter))
 
 /** True for a struct with several index signatures, among which a filter of the application chooses. */
-export const choosesByFilter = (ast: AST.AST): ast is AST.TypeLiteral =>
+export const choosesByFilter = (ast: Tree.Node): ast is Tree.TypeLiteral =>
   ast._tag === "TypeLiteral" && ast.indexSignatures.length > 1 && filtersKeys(ast)

@@ -1,5 +1,5 @@
 /**
- * Derives a codec from a Schema AST, for the values of its Type side. A struct is written as its fields in order, after
+ * Derives a codec from the tree of a Schema, for the values of its Type side. A struct is written as its fields in order, after
  * a bitmap of the optional ones, a union as an index and the member, and a literal as nothing. A recursive part refers
  * to a box that is filled when its node is complete.
  */
@@ -8,14 +8,14 @@ import * as Result from "effect/Result"
 import { CodecError, type Writer } from "../bytes.js"
 import { branded, type Described, nameOf, ruleOf } from "../description/shape.js"
 import { OmittingWriter } from "../OmittingWriter.js"
-import * as AST from "../tree/SchemaAST.js"
 import * as Schemas from "../tree/Schemas.js"
+import * as Tree from "../tree/SchemaTree.js"
 import * as declared from "./declaredCodec.js"
 import * as dynamic from "./dynamicCodec.js"
 import { fieldIn, hasField } from "./fields.js"
-import { mismatchOf, notA } from "./hints.js"
+import { invalidDateAdvice, mismatchOf, notA } from "./hints.js"
 import { anything, checked, compileEnums, constant, defect, leaf, refused, symbol } from "./leafCodec.js"
-import { type Compile, type Node, padded } from "./node.js"
+import { type Compile, type Node, padded, placeOf } from "./node.js"
 import { type Field, recordOf } from "./recordCodec.js"
 import { storedKeysOf } from "./recordKeys.js"
 import { containerOf, isLacking, propertiesOf, unfolded } from "./sides.js"
@@ -26,7 +26,7 @@ import { compileUnion } from "./unionCodec.js"
 const compilers = new WeakMap<Described, Compile>()
 
 /** The transformations that a compiler has met. */
-const transformations = new WeakMap<Compile, Set<AST.AST>>()
+const transformations = new WeakMap<Compile, Set<Tree.Node>>()
 
 /** Declares that a replica stores the values of a node that `compile` returned. */
 export const stored = (node: Described): void => {
@@ -35,8 +35,8 @@ export const stored = (node: Described): void => {
 }
 
 export const compiler = (isStored: boolean, keepsKeys = true): Compile => {
-  const known = new Map<AST.AST, Node>()
-  const go = (ast: AST.AST): Node => {
+  const known = new Map<Tree.Node, Node>()
+  const go = (ast: Tree.Node): Node => {
     const seen = known.get(ast)
     if (seen !== undefined) return seen
     const box: Node = { encode: unfilled, decode: unfilled, isEmpty: true, shape: { kind: "never" } }
@@ -48,9 +48,10 @@ export const compiler = (isStored: boolean, keepsKeys = true): Compile => {
   return go
 }
 
-export const compile = (root: AST.AST): Node => {
+export const compile = (root: Tree.Node): Node => {
   const go = compiler(false)
   const node = go(root)
+  go.root = node
   compilers.set(node, go)
   const found = refusalIn(node, "", new Set())
   if (found !== undefined) throw new CodecError({ reason: found, offset: -1 })
@@ -83,7 +84,7 @@ const unfilled = (): never => {
   throw new CodecError({ reason: "a codec was used while it was being derived", offset: -1 })
 }
 
-const compileNode = (ast: AST.AST, go: Compile): Node => {
+const compileNode = (ast: Tree.Node, go: Compile): Node => {
   switch (ast._tag) {
     case "StringKeyword":
       return leaf("string", (value: string, writer) => writer.string(value), (reader) => reader.string())
@@ -132,29 +133,35 @@ const compileNode = (ast: AST.AST, go: Compile): Node => {
 }
 
 /** A chain of refinements is one node. The innermost filter runs first, as in the Schema itself. */
-const compileRefinement = (ast: AST.Refinement, go: Compile): Node => {
+const compileRefinement = (ast: Tree.Refinement, go: Compile): Node => {
   const chain = [ast]
   for (let from = ast.from; from._tag === "Refinement"; from = from.from) chain.unshift(from)
   const from = go(chain[0]!.from)
+  const shape: Node["shape"] = { kind: "refined", rules: chain.map(ruleOf), of: from }
+  let invalidDate: string | undefined
+  const reasonOf = (refinement: Tree.Refinement, value: unknown): string =>
+    value instanceof Date && Number.isNaN(value.getTime())
+      ? invalidDate ??= `${placeOf(shape, go)}${notA(refinement)}, but an invalid date. ${invalidDateAdvice}`
+      : mismatchOf(refinement, value)
   return {
     encode: (value, writer) => from.encode(value, writer),
     decode: (reader) => {
       const value = from.decode(reader)
       for (let i = 0; i < chain.length; i++) {
         const refinement = chain[i]!
-        if (refinement.filter(value, AST.defaultParseOption, refinement)._tag === "Some") {
-          reader.breach(mismatchOf(refinement, value))
+        if (refinement.filter(value)._tag === "Some") {
+          reader.breach(reasonOf(refinement, value))
           break
         }
       }
       return value
     },
     isEmpty: from.isEmpty,
-    shape: { kind: "refined", rules: chain.map(ruleOf), of: from }
+    shape
   }
 }
 
-const compileSuspend = (ast: AST.Suspend, go: Compile): Node => {
+const compileSuspend = (ast: Tree.Suspend, go: Compile): Node => {
   const inner = go(unfolded(ast))
   return {
     encode: (value, writer) => writer.nested(() => inner.encode(value, writer)),
@@ -164,7 +171,7 @@ const compileSuspend = (ast: AST.Suspend, go: Compile): Node => {
   }
 }
 
-const compileTuple = (ast: AST.TupleType, go: Compile): Node => {
+const compileTuple = (ast: Tree.TupleType, go: Compile): Node => {
   const elements = ast.elements.map((element) => padded(go(element.type)))
   const [repeated, ...trailing] = ast.rest.map((rest) => padded(go(rest.type)))
   const required = ast.elements.filter((element) => !element.isOptional).length + trailing.length
@@ -177,7 +184,7 @@ const compileTuple = (ast: AST.TupleType, go: Compile): Node => {
   const isPlainArray = elements.length === 0 && trailing.length === 0
   return {
     encode: (value, writer) => {
-      const list = value as ReadonlyArray<unknown> // guaranteed by the AST
+      const list = value as ReadonlyArray<unknown> // guaranteed by the tree
       writer.varint(list.length)
       for (let i = 0; i < list.length; i++) {
         ;(isPlainArray ? repeated! : nodeAt(i, list.length)).encode(list[i], writer)
@@ -200,14 +207,14 @@ const compileTuple = (ast: AST.TupleType, go: Compile): Node => {
 }
 
 /** Tells the keys that the encoding and the digest of a record have. */
-const keyGuardOf = (record: AST.TypeLiteral, key: AST.AST, go: Compile): (key: unknown) => boolean => {
+const keyGuardOf = (record: Tree.TypeLiteral, key: Tree.Node, go: Compile): (key: unknown) => boolean => {
   const isValid = Schemas.guardOf(key)
   if (key._tag !== "Refinement" || !go.keepsKeys) return isValid
   const isKept = Schemas.guardOf(storedKeysOf(record))
   return (one) => go.isStored ? isKept(one) : isValid(one)
 }
 
-const compileStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
+const compileStruct = (ast: Tree.TypeLiteral, go: Compile): Node => {
   // a struct with a symbol among its names is written through its Schema
   const required = ast.propertySignatures.filter((p) => !p.isOptional).map((p): Field => [p.name as string, go(p.type)])
   const optional = ast.propertySignatures.filter((p) => p.isOptional).map((p): Field => [p.name as string, go(p.type)])
@@ -235,7 +242,7 @@ const compileStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
   }
   return {
     encode: (value, writer) => {
-      const record = value as Record<PropertyKey, unknown> // guaranteed by the AST
+      const record = value as Record<PropertyKey, unknown> // guaranteed by the tree
       fixed.encode(record, writer)
       if (mask > 0) encodeOptional(record, optional, mask, writer)
       if (index === undefined) return
@@ -259,7 +266,7 @@ const compileStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
       }
       if (index === undefined) return out
       for (let n = reader.count(); n > 0; n--) {
-        const key = index.key.decode(reader) as PropertyKey // guaranteed by the AST
+        const key = index.key.decode(reader) as PropertyKey // guaranteed by the tree
         if (names.has(key)) reader.fail("a field among the entries of a record")
         dynamic.setKey(out, key, index.value.decode(reader))
       }
@@ -271,10 +278,10 @@ const compileStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
 }
 
 /** Whether a struct has several kinds of entries, or symbols as names. Plain data have neither. */
-export const isOdd = (ast: AST.TypeLiteral): boolean =>
+export const isOdd = (ast: Tree.TypeLiteral): boolean =>
   ast.indexSignatures.length > 1 || ast.propertySignatures.some((p) => typeof p.name === "symbol")
 
-const compileOddStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
+const compileOddStruct = (ast: Tree.TypeLiteral, go: Compile): Node => {
   const symbols = ast.propertySignatures.filter(({ isOptional, name }) => typeof name === "symbol" && !isOptional)
   return symbols.length === 0
     ? throughSchema(ast, go)
@@ -298,13 +305,13 @@ const encodeOptional = (
   }
 }
 
-const compileTransformation = (ast: AST.Transformation, go: Compile): Node => {
+const compileTransformation = (ast: Tree.Transformation, go: Compile): Node => {
   const { to } = ast
-  transformations.set(go, (transformations.get(go) ?? new Set<AST.AST>()).add(ast))
+  transformations.set(go, (transformations.get(go) ?? new Set<Tree.Node>()).add(ast))
   if (to._tag === "TypeLiteral") {
     const properties = propertiesOf(ast)
     return go(
-      properties === to.propertySignatures ? to : new AST.TypeLiteral(properties, to.indexSignatures, to.annotations)
+      properties === to.propertySignatures ? to : new Tree.TypeLiteral(properties, to.indexSignatures, to.annotations)
     )
   }
   if (to._tag !== "Declaration") return isDefect(ast) ? defect : go(to)
@@ -314,31 +321,31 @@ const compileTransformation = (ast: AST.Transformation, go: Compile): Node => {
     throughSchema(ast, go)
 }
 
-export const isDefect = (ast: AST.Transformation): boolean =>
-  ast.to._tag === "UnknownKeyword" && Option.getOrUndefined(AST.getIdentifierAnnotation(ast)) === "Defect"
+export const isDefect = (ast: Tree.Transformation): boolean =>
+  ast.to._tag === "UnknownKeyword" && Option.getOrUndefined(Tree.getIdentifierAnnotation(ast)) === "Defect"
 
 /**
  * The fields of `Schema.Class` and similar classes, and how an instance is made of them. Both the class and its
  * transformation have a surrogate, and the transformation's decode constructs without validation.
  */
 export const classOf = (
-  ast: AST.Transformation,
-  to: AST.Declaration
-): { readonly fields: AST.AST; readonly make: (properties: unknown) => unknown } | undefined => {
-  const surrogate = AST.getSurrogateAnnotation(to)
+  ast: Tree.Transformation,
+  to: Tree.Declaration
+): { readonly fields: Tree.Node; readonly make: Tree.Parse } | undefined => {
+  const surrogate = Tree.getSurrogateAnnotation(to)
   const { transformation } = ast
   if (
-    Option.isNone(surrogate) || Option.isNone(AST.getSurrogateAnnotation(ast)) ||
-    !AST.isFinalTransformation(transformation)
+    Option.isNone(surrogate) || Option.isNone(Tree.getSurrogateAnnotation(ast)) ||
+    !Tree.isFinalTransformation(transformation)
   ) return undefined
   const [written = surrogate.value] = to.typeParameters
   return {
     fields: isLacking(surrogate.value) ? written : surrogate.value,
-    make: (properties) => transformation.decode(properties, AST.defaultParseOption, ast, properties)
+    make: transformation.decode
   }
 }
 
-const compileClass = (ast: AST.Transformation, to: AST.Declaration, go: Compile): Node | undefined => {
+const compileClass = (ast: Tree.Transformation, to: Tree.Declaration, go: Compile): Node | undefined => {
   const found = classOf(ast, to)
   if (found === undefined) return undefined
   const fields = go(found.fields)
@@ -346,7 +353,7 @@ const compileClass = (ast: AST.Transformation, to: AST.Declaration, go: Compile)
     encode: fields.encode,
     decode: (reader) => {
       const made = found.make(fields.decode(reader))
-      return Result.isResult(made) && Result.isSuccess(made) ? made.success : reader.fail(notA(to))
+      return Result.isSuccess(made) ? made.success : reader.fail(notA(to))
     },
     isEmpty: fields.isEmpty,
     shape: fields.shape.kind === "struct" ? { ...fields.shape, class: nameOf(to) } : fields.shape
@@ -354,8 +361,8 @@ const compileClass = (ast: AST.Transformation, to: AST.Declaration, go: Compile)
 }
 
 /** A class within a class appears only by its Type side, whose encoding creates an instance from plain fields. */
-const compileTypeSide = (ast: AST.Declaration, go: Compile): Node | undefined => {
-  const surrogate = AST.getSurrogateAnnotation(ast)
+const compileTypeSide = (ast: Tree.Declaration, go: Compile): Node | undefined => {
+  const surrogate = Tree.getSurrogateAnnotation(ast)
   if (Option.isNone(surrogate)) return undefined
   const fields = go(surrogate.value) // incomplete if the class contains itself
   const make = instanceMakerOf(ast, surrogate.value)
@@ -371,7 +378,7 @@ const compileTypeSide = (ast: AST.Declaration, go: Compile): Node | undefined =>
       const { breaches } = reader
       const properties = fields.decode(reader)
       const made = reader.breaches === breaches ? make(properties) : makeUnchecked(properties)
-      return Result.isResult(made) && Result.isSuccess(made) ? made.success : reader.fail(notA(ast))
+      return Result.isSuccess(made) ? made.success : reader.fail(notA(ast))
     },
     isEmpty: fields.isEmpty,
     shape: fields.shape.kind === "struct" ? { ...fields.shape, class: nameOf(ast) } : { kind: "suspended", of: fields }

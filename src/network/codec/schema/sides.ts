@@ -1,20 +1,20 @@
 /**
- * The two sides of a Schema with transformations. Effect derives new nodes without end if a Schema contains itself, and
+ * The two sides of a Schema with transformations. `typeAST` derives new nodes without end if a Schema contains itself, and
  * drops the transformations on the Type side. Here a part always returns the same side, and the Type side of a struct
  * or container keeps the Schemas of its parts.
  */
 import * as Option from "effect/Option"
 import { EncodingId, nameOf } from "../description/shape.js"
-import * as AST from "../tree/SchemaAST.js"
+import * as Tree from "../tree/SchemaTree.js"
 import { isEffectType } from "./effectTypes.js"
 
-const bareParts = new WeakMap<AST.Annotations, AST.Suspend>()
+const bareParts = new WeakMap<Tree.Annotations, Tree.Suspend>()
 
 /**
- * The content of a suspended part. The Type side that Effect derives of a recursive Schema has no cycle: each level is
+ * The content of a suspended part. The Type side of a recursive Schema has no cycle: each level is
  * a new part with the same annotations. The first of them stands for the others.
  */
-export const unfolded = (ast: AST.Suspend): AST.AST => {
+export const unfolded = (ast: Tree.Suspend): Tree.Node => {
   const first = bareParts.get(ast.annotations)
   if (first === ast || !isBare(ast, new Set())) return ast.f()
   if (first === undefined) bareParts.set(ast.annotations, ast)
@@ -22,7 +22,7 @@ export const unfolded = (ast: AST.Suspend): AST.AST => {
 }
 
 /** Whether a Schema has no transformation. */
-const isBare = (ast: AST.AST, seen: Set<object>): boolean => {
+const isBare = (ast: Tree.Node, seen: Set<object>): boolean => {
   const key = ast._tag === "Suspend" ? ast.annotations : ast
   if (seen.has(key)) return true
   seen.add(key)
@@ -40,10 +40,10 @@ const isBare = (ast: AST.AST, seen: Set<object>): boolean => {
   return ast._tag !== "Transformation" && parts.every((part) => isBare(part, seen))
 }
 
-const encodedSides = new WeakMap<AST.AST, AST.AST>()
+const encodedSides = new WeakMap<Tree.Node, Tree.Node>()
 
 /** The result of the Schema's own encoding. */
-export const encodedSide = (ast: AST.AST): AST.AST => {
+export const encodedSide = (ast: Tree.Node): Tree.Node => {
   const known = encodedSides.get(ast)
   if (known !== undefined) return known
   const side = deriveEncodedSide(ast)
@@ -51,37 +51,36 @@ export const encodedSide = (ast: AST.AST): AST.AST => {
   return side
 }
 
-const deriveEncodedSide = (ast: AST.AST): AST.AST => {
+const deriveEncodedSide = (ast: Tree.Node): Tree.Node => {
   switch (ast._tag) {
     case "Declaration": {
-      if (Option.isSome(AST.getSurrogateAnnotation(ast))) return ast
+      if (Option.isSome(Tree.getSurrogateAnnotation(ast))) return ast
       const parameters = ast.typeParameters.map(encodedSide)
       return parameters.every((parameter, i) => parameter === ast.typeParameters[i])
         ? ast
-        : new AST.Declaration(parameters, ast.decodeUnknown, ast.encodeUnknown, ast.annotations)
+        : new Tree.Declaration(parameters, ast.decodeUnknown, ast.encodeUnknown, ast.annotations)
     }
     case "TupleType":
-      return new AST.TupleType(
-        ast.elements.map(({ isOptional, type }) => new AST.OptionalType(encodedSide(type), isOptional)),
-        ast.rest.map(({ type }) => new AST.Type(encodedSide(type))),
-        ast.isReadonly
+      return new Tree.TupleType(
+        ast.elements.map(({ isOptional, type }) => new Tree.OptionalType(encodedSide(type), isOptional)),
+        ast.rest.map(({ type }) => new Tree.Type(encodedSide(type)))
       )
     case "TypeLiteral":
-      return new AST.TypeLiteral(
+      return new Tree.TypeLiteral(
         ast.propertySignatures.map((p) =>
-          new AST.PropertySignature(p.name, encodedSide(p.type), p.isOptional, p.isReadonly)
+          new Tree.PropertySignature(p.name, encodedSide(p.type), p.isOptional, p.isReadonly)
         ),
-        ast.indexSignatures.map((i) => new AST.IndexSignature(i.parameter, encodedSide(i.type), i.isReadonly))
+        ast.indexSignatures.map((i) => new Tree.IndexSignature(i.parameter, encodedSide(i.type)))
       )
     case "Union":
-      return AST.Union.make(ast.types.map(encodedSide))
+      return Tree.Union.make(ast.types.map(encodedSide))
     case "Suspend":
-      return new AST.Suspend(() => encodedSide(unfolded(ast)))
+      return new Tree.Suspend(() => encodedSide(unfolded(ast)))
     case "Refinement":
       return encodedSide(ast.from)
     case "Transformation": {
       const from = encodedSide(ast.from)
-      return isStruct(ast.to) ? from : AST.annotations(from, { [EncodingId]: encodingOf(ast) })
+      return isStruct(ast.to) ? from : Tree.annotations(from, { [EncodingId]: encodingOf(ast) })
     }
     default:
       return ast
@@ -89,23 +88,23 @@ const deriveEncodedSide = (ast: AST.AST): AST.AST => {
 }
 
 /** Fields are identified by their names, even if the whole struct is transformed. */
-export const isStruct = (ast: AST.AST): boolean =>
-  ast._tag === "TypeLiteral" || (ast._tag === "Declaration" && Option.isSome(AST.getSurrogateAnnotation(ast)))
+export const isStruct = (ast: Tree.Node): boolean =>
+  ast._tag === "TypeLiteral" || (ast._tag === "Declaration" && Option.isSome(Tree.getSurrogateAnnotation(ast)))
 
-export const encodingOf = (ast: AST.Transformation): string => {
-  const identifier = Option.getOrUndefined(AST.getIdentifierAnnotation(ast))
+export const encodingOf = (ast: Tree.Transformation): string => {
+  const identifier = Option.getOrUndefined(Tree.getIdentifierAnnotation(ast))
   return identifier === undefined ? nameOf(ast.to) : `${identifier} of ${nameOf(ast.to)}`
 }
 
-const properties = new WeakMap<object, ReadonlyArray<AST.PropertySignature>>()
+const properties = new WeakMap<object, ReadonlyArray<Tree.PropertySignature>>()
 
 /**
  * The fields of a struct with defaults or renamed keys. Each has its original Schema if its bare type is not
  * sufficient.
  */
 export const propertiesOf = (
-  { from, to, transformation }: AST.Transformation
-): ReadonlyArray<AST.PropertySignature> => {
+  { from, to, transformation }: Tree.Transformation
+): ReadonlyArray<Tree.PropertySignature> => {
   if (to._tag !== "TypeLiteral") return []
   const known = properties.get(to.propertySignatures)
   if (known !== undefined) return known
@@ -119,42 +118,42 @@ export const propertiesOf = (
     const type = source === undefined ? property.type : restored(property.type, source.type)
     return type === property.type
       ? property
-      : new AST.PropertySignature(property.name, type, property.isOptional, property.isReadonly)
+      : new Tree.PropertySignature(property.name, type, property.isOptional, property.isReadonly)
   })
   const all = found.every((property, i) => property === to.propertySignatures[i]) ? to.propertySignatures : found
   properties.set(to.propertySignatures, all)
   return all
 }
 
-/** The same for `Option`, `Either`, `ReadonlyMap` and `ReadonlySet`, whose parts are in the encoding. */
-export const containerOf = ({ from, to }: AST.Transformation): AST.AST =>
+/** The same for `Option`, `Result`, `ReadonlyMap` and `ReadonlySet`, whose parts are in the encoding. */
+export const containerOf = ({ from, to }: Tree.Transformation): Tree.Node =>
   to._tag === "Declaration" ? withParameters(to, partsOf(from, 3)) : to
 
 /** The Schema in `from` that produces these values, or the bare type if it is sufficient. */
-const restored = (type: AST.AST, from: AST.AST): AST.AST => {
+const restored = (type: Tree.Node, from: Tree.Node): Tree.Node => {
   if (!isLacking(type)) return type
   const parts = partsOf(from, 1)
   const whole = parts.find((part) => isTypeOf(type, part))
   return whole ?? (type._tag === "Declaration" ? withParameters(type, parts) : type)
 }
 
-const withParameters = (type: AST.Declaration, parts: ReadonlyArray<AST.AST>): AST.Declaration => {
+const withParameters = (type: Tree.Declaration, parts: ReadonlyArray<Tree.Node>): Tree.Declaration => {
   const parameters = type.typeParameters.map((parameter) =>
     isLacking(parameter) ? parts.find((part) => isTypeOf(parameter, part)) ?? parameter : parameter
   )
   return parameters.every((parameter, i) => parameter === type.typeParameters[i])
     ? type
-    : new AST.Declaration(parameters, type.decodeUnknown, type.encodeUnknown, type.annotations)
+    : new Tree.Declaration(parameters, type.decodeUnknown, type.encodeUnknown, type.annotations)
 }
 
-export const isTypeOf = (type: AST.AST, part: AST.AST): boolean => isLike(type, AST.typeAST(part), 3)
+export const isTypeOf = (type: Tree.Node, part: Tree.Node): boolean => isLike(type, Tree.typeAST(part), 3)
 
-type Typed = Pick<AST.Type, "type">
+type Typed = Pick<Tree.Type, "type">
 
 /**
  * Whether two bare types have the same values. `unfoldings` limits how often a part that contains itself is followed.
  */
-const isLike = (a: AST.AST, b: AST.AST, unfoldings: number): boolean => {
+const isLike = (a: Tree.Node, b: Tree.Node, unfoldings: number): boolean => {
   if (a === b) return true
   const areLike = (as: ReadonlyArray<Typed>, bs: ReadonlyArray<Typed>): boolean =>
     as.length === bs.length && as.every(({ type }, i) => isLike(type, bs[i]!.type, unfoldings))
@@ -183,12 +182,12 @@ const isLike = (a: AST.AST, b: AST.AST, unfoldings: number): boolean => {
 }
 
 /** A Schema and its parts, the outermost first. */
-export const partsOf = (ast: AST.AST, depth: number): ReadonlyArray<AST.AST> => {
+export const partsOf = (ast: Tree.Node, depth: number): ReadonlyArray<Tree.Node> => {
   if (depth === 0) return [ast]
   const inner = ast._tag === "Union"
     ? [
-      AST.Union.make(ast.types.filter((type) => type._tag !== "UndefinedKeyword")),
-      AST.Union.make(ast.types.filter((type) => type._tag !== "UndefinedKeyword" && !isNull(type))),
+      Tree.Union.make(ast.types.filter((type) => type._tag !== "UndefinedKeyword")),
+      Tree.Union.make(ast.types.filter((type) => type._tag !== "UndefinedKeyword" && !isNull(type))),
       ...ast.types
     ]
     : ast._tag === "TypeLiteral"
@@ -199,18 +198,18 @@ export const partsOf = (ast: AST.AST, depth: number): ReadonlyArray<AST.AST> => 
   return [ast, ...inner.flatMap((part) => partsOf(part, depth - 1))]
 }
 
-const isNull = (ast: AST.AST): boolean => ast._tag === "Literal" && ast.literal === null
+const isNull = (ast: Tree.Node): boolean => ast._tag === "Literal" && ast.literal === null
 
 /**
  * Whether a bare type contains something that only its original Schema can write: a part that contains itself, or a
  * data type of Effect.
  */
-export const isLacking = (ast: AST.AST): boolean => {
+export const isLacking = (ast: Tree.Node): boolean => {
   switch (ast._tag) {
     case "Suspend":
       return true
     case "Declaration":
-      return isEffectType(ast) || Option.match(AST.getSurrogateAnnotation(ast), {
+      return isEffectType(ast) || Option.match(Tree.getSurrogateAnnotation(ast), {
         onNone: () => ast.typeParameters.some(isLacking),
         onSome: isLacking
       })

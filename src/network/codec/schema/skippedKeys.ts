@@ -6,8 +6,8 @@
 import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import { Writer } from "../bytes.js"
-import * as AST from "../tree/SchemaAST.js"
 import * as Schemas from "../tree/Schemas.js"
+import * as Tree from "../tree/SchemaTree.js"
 import { choosesByFilter, isFiltered, keepingKeys } from "./recordKeys.js"
 import { rewriting } from "./variants.js"
 
@@ -26,18 +26,18 @@ const hasKeysOf = (whole: unknown, part: unknown): boolean =>
  */
 export const refusingLostKeys = rewriting((ast) => {
   if (!choosesByFilter(ast)) return ast
-  const decoder = (struct: AST.AST): Schemas.Parse => {
+  const decoder = (struct: Tree.Node): Schemas.Parse => {
     const [decode, encode] = [Schemas.decoderOf(struct), Schemas.encoderOf(struct)]
-    const refuse = Schemas.decoderOf(new AST.Literal(null))
+    const refuse = Schemas.decoderOf(new Tree.Literal(null))
     const isWhole = (decoded: unknown, stored: unknown) =>
       hasKeysOf(Result.getOrElse(encode(decoded), () => decoded), stored)
-    return (stored, options) =>
+    return (stored) =>
       Result.flatMap(
-        decode(stored, options),
+        decode(stored),
         (decoded) => isWhole(decoded, stored) ? Result.succeed(decoded) : refuse(stored)
       )
   }
-  return new AST.Declaration([ast], decoder, Schemas.encoderOf)
+  return new Tree.Declaration([ast], decoder, Schemas.encoderOf)
 })
 
 /** No codec can keep a key that a filter refuses among several index signatures. It notes in this writer that it skips one. */
@@ -45,13 +45,13 @@ export class SkipWatcher extends Writer {
   hasSkipped = false
 }
 
-const roundTripOf = (ast: AST.AST): (value: unknown) => unknown => {
+const roundTripOf = (ast: Tree.Node): (value: unknown) => unknown => {
   const [encode, decode] = [Schemas.encoderOf(ast), Schemas.decoderOf(ast)]
   return (value) => Result.getOrUndefined(Result.flatMap(encode(value), (encoded) => decode(encoded)))
 }
 
 /** Returns a function that tells whether such a refusal costs a struct a key, or a field that the refusing signature would keep. */
-const skipsOf = (struct: AST.TypeLiteral): (value: Readonly<Record<string, unknown>>) => boolean => {
+const skipsOf = (struct: Tree.TypeLiteral): (value: Readonly<Record<string, unknown>>) => boolean => {
   const leftOf = roundTripOf(struct)
   const signatures = struct.indexSignatures.filter(({ parameter }) => isFiltered(parameter))
     .map(({ parameter, type }) => ({ isKey: Schemas.guardOf(parameter), keptOf: roundTripOf(type) }))
@@ -66,17 +66,17 @@ const skipsOf = (struct: AST.TypeLiteral): (value: Readonly<Record<string, unkno
 }
 
 /** Returns a function that tells whether that happens anywhere in a value. */
-export const skipsIn = (root: AST.AST): (value: unknown) => boolean => {
+export const skipsIn = (root: Tree.Node): (value: unknown) => boolean => {
   let [hasSkipped, maySkip] = [false, false]
   const watching = rewriting((ast) => {
     maySkip ||= ast._tag === "Suspend" || choosesByFilter(ast) // the parts of a suspended Schema are not known yet
     if (!choosesByFilter(ast)) return ast
     const skips = skipsOf(ast)
-    return new AST.Declaration([ast], Schemas.decoderOf, (struct) => {
+    return new Tree.Declaration([ast], Schemas.decoderOf, (struct) => {
       const encode = Schemas.encoderOf(struct)
-      return (value, options) => {
+      return (value) => {
         hasSkipped ||= Predicate.isObject(value) && skips(value)
-        return encode(value, options)
+        return encode(value)
       }
     })
   })(keepingKeys(root))

@@ -1,14 +1,14 @@
 /** The parts of a Schema that describe one stored value, on both sides of its transformations. See `../description/detail.ts`. */
 import * as Option from "effect/Option"
 import { brandsIn, type Described, isContainer, nameOf, type Rule, ruleOf, type Shape } from "../description/shape.js"
-import * as AST from "../tree/SchemaAST.js"
+import * as Tree from "../tree/SchemaTree.js"
 import { partsOf as childrenOf } from "./defaults.js"
 import { schemaOf } from "./effectTypes.js"
 import { isStruct, isTypeOf, partsOf, unfolded } from "./sides.js"
 
 /** A Schema of a stored value. `isEncoded` says whether its encoded side is stored, or its Type side. */
 export interface Source {
-  readonly ast: AST.AST
+  readonly ast: Tree.Node
   readonly isEncoded: boolean
 }
 
@@ -23,24 +23,24 @@ export class View {
   /** The name of each field on the side that is not stored. */
   readonly aliases = new Map<string, string>()
   /** Schemas that take part in a transformation of the value, and have no place in it. */
-  readonly others: Array<AST.AST> = []
-  declaration: AST.Declaration | undefined
+  readonly others: Array<Tree.Node> = []
+  declaration: Tree.Declaration | undefined
   /** The class that an encoded struct becomes. */
   class: string | undefined
   /** The collection with unique keys that an encoded list becomes, if the shape does not name it. */
   collection: string | undefined
-  private readonly open = new Set<AST.AST>()
+  private readonly open = new Set<Tree.Node>()
 
   constructor(sources: ReadonlyArray<Source>, private readonly shape: Shape<Described>) {
     for (const { ast, isEncoded } of sources) this.add(ast, isEncoded, (name) => name)
   }
 
   /** `named` maps a field name of the Type side of `ast` to that of the outermost Type side. */
-  private add(ast: AST.AST, isEncoded: boolean, named: Named): void {
+  private add(ast: Tree.Node, isEncoded: boolean, named: Named): void {
     if (this.open.has(ast)) return
     this.open.add(ast)
     for (const marker of markersOf(ast)) this.markers.push(marker)
-    const put = (location: string, part: AST.AST) => this.put(location, part, isEncoded)
+    const put = (location: string, part: Tree.Node) => this.put(location, part, isEncoded)
     switch (ast._tag) {
       case "Refinement":
         if (isEncoded) this.filters.push(ruleOf(ast))
@@ -71,10 +71,10 @@ export class View {
         if (members.length === stored) return members.forEach((member, i) => put(`member ${i}`, member))
         return members.length === 1
           ? this.add(members[0]!, isEncoded, named)
-          : void this.others.push(AST.Union.make(members))
+          : void this.others.push(Tree.Union.make(members))
       }
       case "Declaration": {
-        const fields = Option.getOrUndefined(AST.getSurrogateAnnotation(ast))
+        const fields = Option.getOrUndefined(Tree.getSurrogateAnnotation(ast))
         const whole = fields ?? (this.shape.kind === "encoded" ? schemaOf(ast) : undefined)
         if (whole !== undefined) return this.add(whole, false, named)
         this.declaration ??= ast
@@ -83,12 +83,12 @@ export class View {
     }
   }
 
-  private put(location: string, ast: AST.AST, isEncoded: boolean): void {
+  private put(location: string, ast: Tree.Node, isEncoded: boolean): void {
     this.parts.set(location, [...this.parts.get(location) ?? [], { ast, isEncoded }])
   }
 
   /** A transformation whose Type side is stored, unless it has no codec. */
-  private addTransformation(ast: AST.Transformation, named: Named): void {
+  private addTransformation(ast: Tree.Transformation, named: Named): void {
     const { from, to } = ast
     if (isStructural(ast)) return this.add(withOptions(ast), false, (name) => named(nameAfter(ast, name)))
     if (to._tag === "Declaration" && this.shape.kind === "encoded") return this.addEncoding(ast, named)
@@ -98,7 +98,7 @@ export class View {
   }
 
   /** A transformation whose encoded side is stored. */
-  private addEncoding(ast: AST.Transformation, named: Named): void {
+  private addEncoding(ast: Tree.Transformation, named: Named): void {
     const { from, to } = ast
     if (to._tag === "Declaration" && isStruct(to)) this.class ??= nameOf(to)
     if (this.shape.kind === "tuple" && /^effect\/(HashMap|HashSet|SortedSet)$/.test(nameOf(to))) {
@@ -117,7 +117,7 @@ export class View {
 
 type Named = (name: string) => string
 
-const isNullish = (ast: AST.AST): boolean =>
+const isNullish = (ast: Tree.Node): boolean =>
   ast._tag === "UndefinedKeyword" || ast._tag === "VoidKeyword" || (ast._tag === "Literal" && ast.literal === null)
 
 /** Whether a member of a stored union has a source. `undefined` and `null` have none. */
@@ -125,16 +125,16 @@ export const isMember = ({ shape }: Described): boolean =>
   shape.kind !== "constant" || (shape.type !== "undefined" && shape.type !== "null")
 
 /** Whether a transformation only renames fields, fills them, or creates a class. Its encoded side then says everything. */
-const isStructural = (ast: AST.Transformation): boolean =>
-  ast.transformation._tag === "TypeLiteralTransformation" || Option.isSome(AST.getSurrogateAnnotation(ast))
+const isStructural = (ast: Tree.Transformation): boolean =>
+  ast.transformation._tag === "TypeLiteralTransformation" || Option.isSome(Tree.getSurrogateAnnotation(ast))
 
 /** The name that a field of `ast.from` has on the Type side of `ast`. */
-const nameAfter = ({ to, transformation }: AST.Transformation, name: string): string =>
+const nameAfter = ({ to, transformation }: Tree.Transformation, name: string): string =>
   transformation._tag === "TypeLiteralTransformation"
     ? String(transformation.propertySignatureTransformations.find(({ from }) => from === name)?.to ?? name)
     : nameIn(to, name)
 
-const nameIn = (ast: AST.AST, key: string): string =>
+const nameIn = (ast: Tree.Node, key: string): string =>
   ast._tag === "Transformation"
     ? nameAfter(ast, nameIn(ast.from, key))
     : ast._tag === "Refinement"
@@ -142,7 +142,7 @@ const nameIn = (ast: AST.AST, key: string): string =>
     : key
 
 /** The encoded side of a struct, in which a field that becomes an `Option` is one already. */
-const withOptions = (ast: AST.Transformation): AST.AST => {
+const withOptions = (ast: Tree.Transformation): Tree.Node => {
   const { from, to } = ast
   if (from._tag !== "TypeLiteral" || to._tag !== "TypeLiteral") return from
   const fields = from.propertySignatures.map((field) => {
@@ -150,13 +150,13 @@ const withOptions = (ast: AST.Transformation): AST.AST => {
     const type = to.propertySignatures.find((other) => other.name === name)?.type
     if (type?._tag !== "Declaration" || partsOf(field.type, 2).some((part) => isTypeOf(type, part))) return field
     const whole = withSources(type, field.type)
-    return whole === type ? field : new AST.PropertySignature(field.name, whole, field.isOptional, field.isReadonly)
+    return whole === type ? field : new Tree.PropertySignature(field.name, whole, field.isOptional, field.isReadonly)
   })
-  return new AST.TypeLiteral(fields, from.indexSignatures, from.annotations)
+  return new Tree.TypeLiteral(fields, from.indexSignatures, from.annotations)
 }
 
 /** A container with the Schemas in `from` as its parameters. The first parameter comes first there, and the second last. */
-const withSources = (container: AST.Declaration, from: AST.AST): AST.AST => {
+const withSources = (container: Tree.Declaration, from: Tree.Node): Tree.Node => {
   const entries = from._tag === "TypeLiteral" ? from.indexSignatures.flatMap((one) => [one.parameter, one.type]) : []
   const parts = [...partsOf(from, 3), ...entries]
   const parameters = container.typeParameters.map((parameter, i) =>
@@ -164,21 +164,18 @@ const withSources = (container: AST.Declaration, from: AST.AST): AST.AST => {
   )
   return parameters.every((parameter, i) => parameter === container.typeParameters[i])
     ? container
-    : new AST.Declaration(parameters, container.decodeUnknown, container.encodeUnknown, container.annotations)
+    : new Tree.Declaration(parameters, container.decodeUnknown, container.encodeUnknown, container.annotations)
 }
 
-/** Effect keeps the parameters of its filters under such keys. The other filters have numeric limits, or none. */
-const withParameters = /^effect\/SchemaId\/(\w+(Big[iI]nt|BigDecimal|Duration)|(Less|Greater|Between)\w*Date|Pattern)$/
+/** `../tree/filters.ts` keeps the parameters of filters under such keys. The other filters have numeric limits, or none. */
+const withParameters = /^effect\/SchemaId\/(\w+(Big[iI]nt|BigDecimal)|(Less|Greater|Between)\w*Date|Pattern)$/
 
 /** The name of a filter never has the flags of a pattern. It lacks all parameters if the application has chosen it. */
-const parametersOf = (ast: AST.Refinement): ReadonlyArray<Rule> =>
+const parametersOf = (ast: Tree.Refinement): ReadonlyArray<Rule> =>
   Object.getOwnPropertySymbols(ast.annotations).flatMap((key) => {
     const [, kind] = withParameters.exec(key.description ?? "") ?? []
     if (kind === undefined) return []
-    const values = Object.values(Object(ast.annotations[key]) as object)
-    return {
-      name: `${kind} ${values.map((value) => value instanceof Date ? value.toJSON() : String(value)).join(" ")}`
-    }
+    return { name: `${kind} ${(ast.annotations[key] as ReadonlyArray<string>).join(" ")}` }
   })
 
 /** The transformations of Effect itself. They give the same values in other encodings, so they count as unnamed. */
@@ -189,39 +186,39 @@ const ofEffect = new RegExp(
 )
 
 /** A number of an enum means what its name says. Like a brand, a name may come or go, and must not be replaced. */
-const namesOfNumbers = ({ enums }: AST.Enums): ReadonlyArray<Rule> =>
+const namesOfNumbers = ({ enums }: Tree.Enums): ReadonlyArray<Rule> =>
   enums.flatMap(([name, value]) => typeof value === "number" ? { brand: `${name} = ${value}` } : [])
 
 /** The markers of a Schema, without those of its parts. */
-const markersOf = (ast: AST.AST): ReadonlyArray<Rule> => {
+const markersOf = (ast: Tree.Node): ReadonlyArray<Rule> => {
   if (ast._tag === "Enums") return [...brandsIn(ast), ...namesOfNumbers(ast)]
-  let inner: AST.AST = ast
+  let inner: Tree.Node = ast
   while (inner._tag === "Refinement") inner = inner.from
   const isMarked = inner._tag === "Transformation" && !isStructural(inner)
   // the identifier of any other filter is its name
   if (!isMarked || (ast._tag === "Refinement" && !("limits" in ruleOf(ast)))) return brandsIn(ast)
-  const identifier = Option.getOrElse(AST.getIdentifierAnnotation(ast), () => "")
+  const identifier = Option.getOrElse(Tree.getIdentifierAnnotation(ast), () => "")
   return [...brandsIn(ast), { meaning: ofEffect.test(identifier) ? "" : identifier }]
 }
 
 /** The brands and the named transformations in these Schemas, at any depth, in a fixed order. */
-export const markersIn = (roots: ReadonlyArray<AST.AST>): ReadonlyArray<Rule> =>
+export const markersIn = (roots: ReadonlyArray<Tree.Node>): ReadonlyArray<Rule> =>
   descendantsOf(roots).flatMap(markersOf).filter((rule) => !("meaning" in rule) || rule.meaning !== "")
     .map((rule) => [JSON.stringify(rule), rule] as const)
     .sort(([a], [b]) => a < b ? -1 : a > b ? 1 : 0)
     .map(([, rule]) => rule)
 
-const filtersIn = (root: AST.AST): ReadonlyArray<string> =>
+const filtersIn = (root: Tree.Node): ReadonlyArray<string> =>
   descendantsOf([root]).flatMap((ast) => {
     if (ast._tag !== "Refinement") return []
     const rule = ruleOf(ast)
     return "name" in rule ? rule.name : JSON.stringify("limits" in rule && rule.limits).replace(/["{}]/g, "")
   })
 
-/** Effect derives the Type side of a Schema that contains itself without end. The first turns show all of its parts. */
+/** The Type side of a Schema that contains itself has no end. The first turns show all of its parts. */
 const mostUnfoldings = 64
 
-const descendantsOf = (roots: ReadonlyArray<AST.AST>): ReadonlyArray<AST.AST> => {
+const descendantsOf = (roots: ReadonlyArray<Tree.Node>): ReadonlyArray<Tree.Node> => {
   const found = new Set(roots)
   let unfoldings = 0
   for (const ast of found) {

@@ -1,14 +1,13 @@
 /** Values that are written as their Schema encodes them. */
 import * as Result from "effect/Result"
 import { CodecError } from "../bytes.js"
-import type * as AST from "../tree/SchemaAST.js"
 import * as Schemas from "../tree/Schemas.js"
-import { ordered } from "./copyOrder.js"
+import type * as Tree from "../tree/SchemaTree.js"
 import * as declared from "./declaredCodec.js"
-import { foreignClassOf, schemaOf } from "./effectTypes.js"
+import { schemaOf } from "./effectTypes.js"
 import { notA, withoutHint } from "./hints.js"
-import { anything, refused } from "./leafCodec.js"
-import type { Compile, Node } from "./node.js"
+import { anything } from "./leafCodec.js"
+import { type Compile, type Node, placeOf } from "./node.js"
 import { keepingKeys } from "./recordKeys.js"
 import { encodedSide, encodingOf } from "./sides.js"
 import { refusingLostKeys, skipsIn, SkipWatcher } from "./skippedKeys.js"
@@ -20,23 +19,21 @@ const [preserving, lossless] = [byLoss(true), byLoss(false)]
 const losslessWithKeys = byLoss(false, keepingKeys)
 
 /** A data type of Effect has no transformation around it if it is in a class or a container. */
-export const compileEffectType = (ast: AST.Declaration, go: Compile): Node | undefined => {
+export const compileEffectType = (ast: Tree.Declaration, go: Compile): Node | undefined => {
   const schema = schemaOf(ast)
   return schema && go(schema)
 }
 
 /** The slow and general way: the Schema's own encoding, written as plain data. */
-export const throughSchema = (ast: AST.AST, go: Compile): Node => {
-  const foreign = ast._tag === "Declaration" ? foreignClassOf(ast) : undefined
-  if (foreign !== undefined) {
-    return refused(ast, `a ${foreign} has no encoding; annotate its Schema with Codec.AnnotationId, or transform it`)
-  }
+export const throughSchema = (ast: Tree.Node, go: Compile): Node => {
   const exact = parsersOf(ast, go, false)
   let keeping: typeof exact | undefined
   const parsers = (isStored: boolean) => isStored && go.keepsKeys ? keeping ??= parsersOf(ast, go, true) : exact
   const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
   const isStructural = side !== ast && (side._tag !== "Declaration" || isDescribed(side))
   const inner = isStructural ? go(side) : anything
+  const by = isStructural && ast._tag === "Transformation" ? encodingOf(ast) : String(ast)
+  const shape: Node["shape"] = { kind: "encoded", by, of: inner }
   let skips: ((value: unknown) => boolean) | undefined
   return {
     encode: (value, writer) => {
@@ -64,26 +61,18 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
       const decoded = decode(encoded)
       if (Result.isSuccess(decoded)) return decoded.success
       const issue = decoded.failure
-      if (typeof issue === "string") return reader.fail(issue)
+      if (typeof issue === "string") return reader.fail(placeOf(shape, go) + issue)
       reader.breach(notA(ast))
       return Result.getOrElse(decodeAny(encoded), () => reader.fail(notA(ast)))
     },
     isEmpty: inner.isEmpty,
-    shape: {
-      kind: "encoded",
-      by: isStructural && ast._tag === "Transformation" ? encodingOf(ast) : String(ast),
-      of: inner
-    }
+    shape
   }
 }
 
-/** An issue that is a text says why a value has no encoding, or cannot be read. */
-type Parse = (value: unknown) => Result.Result<unknown, unknown>
-
-const parsersOf = (ast: AST.AST, go: Compile, keepsKeys: boolean) => {
-  const encoder = (of: AST.AST): Parse => Schemas.encoderOf(keepsKeys ? keepingKeys(of) : of)
-  const decoder = (of: AST.AST): Parse =>
-    Schemas.decoderOf(keepsKeys ? refusingLostKeys(keepingKeys(ordered(of))) : ordered(of))
+const parsersOf = (ast: Tree.Node, go: Compile, keepsKeys: boolean) => {
+  const encoder = (of: Tree.Node): Tree.Parse => Schemas.encoderOf(keepsKeys ? keepingKeys(of) : of)
+  const decoder = (of: Tree.Node): Tree.Parse => Schemas.decoderOf(keepsKeys ? refusingLostKeys(keepingKeys(of)) : of)
   return {
     encode: withFilters(ast, encoder, go, keepsKeys),
     decode: withFilters(ast, decoder, go, keepsKeys),
@@ -93,19 +82,24 @@ const parsersOf = (ast: AST.AST, go: Compile, keepsKeys: boolean) => {
 }
 
 /** A stored value does not lose a field in order to satisfy a filter. */
-const withFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse, go: Compile, keepsKeys: boolean): Parse => {
+const withFilters = (
+  ast: Tree.Node,
+  parserOf: (ast: Tree.Node) => Tree.Parse,
+  go: Compile,
+  keepsKeys: boolean
+): Tree.Parse => {
   const stored = keepsKeys ? losslessWithKeys : lossless
   const parse = parserOf(preserving(ast))
-  let parseStored: Parse | undefined
+  let parseStored: Tree.Parse | undefined
   return (value) => go.isStored ? (parseStored ??= parserOf(stored(ast)))(value) : parse(value)
 }
 
 /** The parser for a value that breaks a filter. A transformation may throw for such a value. */
-const withoutFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse): Parse => {
-  let parse: Parse | undefined
+const withoutFilters = (ast: Tree.Node, parserOf: (ast: Tree.Node) => Tree.Parse): Tree.Parse => {
+  let parse: Tree.Parse | undefined
   return (value) =>
     Result.flatMap(Result.try(() => (parse ??= parserOf(preserving(unfiltered(ast))))(value)), (parsed) => parsed)
 }
 
 /** A declaration with a codec. The result of its encoding need not be plain data. */
-const isDescribed = (ast: AST.Declaration): boolean => declared.isKnown(ast) || schemaOf(ast) !== undefined
+const isDescribed = (ast: Tree.Declaration): boolean => declared.isKnown(ast) || schemaOf(ast) !== undefined

@@ -4,13 +4,13 @@
  * @internal
  */
 import * as Result from "effect/Result"
-import * as AST from "../tree/SchemaAST.js"
+import * as Tree from "../tree/SchemaTree.js"
 import { partsOf } from "./defaults.js"
 
 /** A recursive Schema may make new parts without end. */
 const maxParts = 10_000
 
-function* partsIn(roots: Iterable<AST.AST>): Generator<AST.AST> {
+function* partsIn(roots: Iterable<Tree.Node>): Generator<Tree.Node> {
   const parts = new Set(roots)
   for (const ast of parts) {
     yield ast
@@ -18,32 +18,30 @@ function* partsIn(roots: Iterable<AST.AST>): Generator<AST.AST> {
   }
 }
 
-const hasRecord = (root: AST.AST): boolean => {
+const hasRecord = (root: Tree.Node): boolean => {
   const parts = [...partsIn([root])]
   return parts.length > maxParts || parts.some((ast) => ast._tag === "TypeLiteral" && ast.indexSignatures.length > 0)
 }
 
 /** Finds the whole Schema of a class, on the encoded side of the transformations around it. It creates an instance without validation. */
-export const wholeClassOf = (ast: AST.Declaration, around: Iterable<AST.AST>): AST.Transformation | undefined =>
-  [...partsIn(around)].find((part): part is AST.Transformation =>
+export const wholeClassOf = (ast: Tree.Declaration, around: Iterable<Tree.Node>): Tree.Transformation | undefined =>
+  [...partsIn(around)].find((part): part is Tree.Transformation =>
     part._tag === "Transformation" && part.to._tag === "Declaration" && part.to.encodeUnknown === ast.encodeUnknown
   )
 
 /**
- * Returns a function that gives an `Either` with the instance that has these fields. Effect parses the fields again on the way,
- * and silently drops the keys of a record that a filter refuses. So the instance gets the given values back.
+ * Returns a function that gives a `Result` with the instance that has these fields. The fields are parsed again on the way,
+ * which silently drops the keys of a record that a filter refuses. So the instance gets the given values back.
  */
-export const instanceMakerOf = (ast: AST.Declaration, fields: AST.AST): (properties: unknown) => unknown => {
+export const instanceMakerOf = (ast: Tree.Declaration, fields: Tree.Node): Tree.Parse => {
   const make = ast.encodeUnknown(...ast.typeParameters)
   let mayDropKeys: boolean | undefined // a class that contains itself is incomplete now
   return (properties) => {
-    const made: unknown = make(properties, AST.defaultParseOption, ast)
-    if (!(mayDropKeys ??= hasRecord(fields)) || !Result.isResult(made) || Result.isFailure(made)) return made
+    const made = make(properties)
+    if (!(mayDropKeys ??= hasRecord(fields)) || Result.isFailure(made)) return made
     const instance: object = Object(made.success)
     if (Object.isFrozen(instance)) {
-      // the first option is that of Effect 3, and the second that of Effect 4
-      const options = { disableValidation: true, disableChecks: true }
-      return Result.succeed(Reflect.construct(instance.constructor, [properties, options]))
+      return Result.succeed(Reflect.construct(instance.constructor, [properties, { disableChecks: true }]))
     }
     for (const [name, value] of Object.entries(Object(properties))) {
       if (typeof value === "object" && Object.hasOwn(instance, name)) Reflect.set(instance, name, value)

@@ -5,8 +5,8 @@
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import { CodecError } from "../bytes.js"
-import * as AST from "../tree/SchemaAST.js"
 import * as Schemas from "../tree/Schemas.js"
+import * as Tree from "../tree/SchemaTree.js"
 import { isBytes } from "./declaredCodec.js"
 import { partsOf } from "./defaults.js"
 import { mismatchOf } from "./hints.js"
@@ -15,7 +15,7 @@ import { lossesOf, mayDrop } from "./overlaps.js"
 import { keepingKeys } from "./recordKeys.js"
 import { rewriting, unfiltered } from "./variants.js"
 
-export const compileUnion = (ast: AST.Union, go: Compile): Node => {
+export const compileUnion = (ast: Tree.Union, go: Compile): Node => {
   const members = ast.types.map(go)
   const indexOf = memberOf(ast, go)
   return {
@@ -37,7 +37,7 @@ type IndexOf = (value: unknown) => number
  * Returns the position of a value's member, or -1. A stored value may break a filter of its member, if no other member
  * accepts it or keeps as much of it.
  */
-export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored" | "keepsKeys">): IndexOf => {
+export const memberOf = (ast: Tree.Union, mode: Pick<Compile, "isStored" | "keepsKeys">): IndexOf => {
   const tagged = byTag(ast)
   if (tagged !== undefined) return tagged
   const { types } = ast
@@ -73,7 +73,7 @@ export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored" | "keeps
  * Returns the position of the first member that accepts a value. Each level of a recursive union would test all levels
  * below it. So they are left to their own unions, unless they decide between two members.
  */
-const firstOf = (ast: AST.Union, members: ReadonlyArray<AST.AST>, guards: ReadonlyArray<Guard>): IndexOf => {
+const firstOf = (ast: Tree.Union, members: ReadonlyArray<Tree.Node>, guards: ReadonlyArray<Guard>): IndexOf => {
   const whole: IndexOf = (value) => {
     for (let i = 0; i < guards.length; i++) if (guards[i]!(value)) return i
     return -1
@@ -87,20 +87,20 @@ const firstOf = (ast: AST.Union, members: ReadonlyArray<AST.AST>, guards: Readon
   }
 }
 
-const hasSuspend = (ast: AST.AST): boolean => ast._tag === "Suspend" || partsOf(ast).some(hasSuspend)
+const hasSuspend = (ast: Tree.Node): boolean => ast._tag === "Suspend" || partsOf(ast).some(hasSuspend)
 
 /** The Schema that accepts anything in the place of a recursive union. A tag would not test the value. */
 const oneLevel = rewriting((ast, original) =>
-  original._tag === "Union" && hasSuspend(original) && byTag(original) === undefined ? AST.unknownKeyword : ast
+  original._tag === "Union" && hasSuspend(original) && byTag(original) === undefined ? Tree.unknownKeyword : ast
 )
 
 interface Member {
-  readonly ast: AST.AST
+  readonly ast: Tree.Node
   readonly index: number
 }
 
 /** The members, including those of nested unions, each with its position in the outer union. */
-const membersOf = ({ types }: AST.Union): ReadonlyArray<Member> =>
+const membersOf = ({ types }: Tree.Union): ReadonlyArray<Member> =>
   types.flatMap((ast, index) =>
     ast._tag === "Union" ? membersOf(ast).map((inner) => ({ ast: inner.ast, index })) : [{ ast, index }]
   )
@@ -109,7 +109,7 @@ const membersOf = ({ types }: AST.Union): ReadonlyArray<Member> =>
  * A key whose value is a different literal in every member that is an object. The other members are distinguished by
  * their types.
  */
-const byTag = (ast: AST.Union): IndexOf | undefined => {
+const byTag = (ast: Tree.Union): IndexOf | undefined => {
   const plain: Array<readonly [guard: Guard, index: number]> = []
   const objects: Array<readonly [literals: ReturnType<typeof literalsOf>, index: number]> = []
   for (const { ast: member, index } of membersOf(ast)) {
@@ -129,12 +129,12 @@ const byTag = (ast: AST.Union): IndexOf | undefined => {
   return undefined
 }
 
-const literalsOf = (ast: AST.AST): Map<PropertyKey, AST.LiteralValue> => {
+const literalsOf = (ast: Tree.Node): Map<PropertyKey, Tree.LiteralValue> => {
   if (ast._tag === "Transformation") return literalsOf(ast.to)
   if (ast._tag === "Refinement") return literalsOf(ast.from)
-  const surrogate = ast._tag === "Declaration" ? AST.getSurrogateAnnotation(ast) : Option.none()
+  const surrogate = ast._tag === "Declaration" ? Tree.getSurrogateAnnotation(ast) : Option.none()
   if (Option.isSome(surrogate)) return literalsOf(surrogate.value)
-  const out = new Map<PropertyKey, AST.LiteralValue>()
+  const out = new Map<PropertyKey, Tree.LiteralValue>()
   if (ast._tag !== "TypeLiteral") return out
   for (const property of ast.propertySignatures) {
     const type = literalOf(property.type)
@@ -144,17 +144,16 @@ const literalsOf = (ast: AST.AST): Map<PropertyKey, AST.LiteralValue> => {
 }
 
 /** The `_tag` of a TaggedStruct is a literal with a constructor default. */
-const literalOf = (ast: AST.AST): AST.Literal | undefined =>
+const literalOf = (ast: Tree.Node): Tree.Literal | undefined =>
   ast._tag === "Literal" ? ast : ast._tag === "Transformation" ? literalOf(ast.to) : undefined
 
-const guardOf = (ast: AST.AST): Guard => quickGuardOf(ast) ?? Schemas.guardOf(ast)
+const guardOf = (ast: Tree.Node): Guard => quickGuardOf(ast) ?? Schemas.guardOf(ast)
 
 /**
  * The guard of plain members, and of structs, arrays and unions of them. It accepts the same values as the parser, which
  * would copy the whole value of each `optional` and `NullOr`.
  */
-export const quickGuardOf = (ast: AST.AST): Guard | undefined => {
-  if (Option.isSome(AST.getParseOptionsAnnotation(ast))) return plainGuardOf(ast) // they can refuse excess fields
+export const quickGuardOf = (ast: Tree.Node): Guard | undefined => {
   switch (ast._tag) {
     case "Union": {
       const members = quickGuardsOf(ast.types)
@@ -184,7 +183,7 @@ export const quickGuardOf = (ast: AST.AST): Guard | undefined => {
   }
 }
 
-const quickGuardsOf = (all: ReadonlyArray<AST.AST>): ReadonlyArray<Guard> | undefined => {
+const quickGuardsOf = (all: ReadonlyArray<Tree.Node>): ReadonlyArray<Guard> | undefined => {
   const guards = all.flatMap((ast) => quickGuardOf(ast) ?? [])
   return guards.length === all.length ? guards : undefined
 }
@@ -192,7 +191,7 @@ const quickGuardsOf = (all: ReadonlyArray<AST.AST>): ReadonlyArray<Guard> | unde
 type Guard = (value: unknown) => boolean
 
 /** The guard of a member that is not an object. */
-const plainGuardOf = (ast: AST.AST): Guard | undefined => {
+const plainGuardOf = (ast: Tree.Node): Guard | undefined => {
   switch (ast._tag) {
     case "UndefinedKeyword":
       return (value) => value === undefined

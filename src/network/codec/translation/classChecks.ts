@@ -13,8 +13,8 @@ import { has, join, type Relation } from "./relation.js"
 export interface ClassEdit extends Difference {
   /**
    * `class`: a struct has become a class. `filter`: a filter within a class accepts more, or a class with a filter of the application
-   * has other fields. `date`: a date has lost only its filter on invalid dates. Effect 4 refuses those without a filter, so a change
-   * of the edition looks the same.
+   * has other fields. `date`: a date has lost only its filter on invalid dates. A constructor refuses those
+   * with any Schema of dates, so this edit changes nothing.
    */
   readonly kind: "class" | "date" | "filter"
 }
@@ -168,9 +168,3 @@ export const classEditsOf = (root: Relation, notes: BothNotes): ReadonlyArray<Cl
   }
   return [...new Map(visit(root, "", "nothing").map((edit) => [edit.message, edit])).values()]
 }
-
-/** True if a record is within a class. */
-export const hasRecordInClass = (root: Described): boolean =>
-  placesIn(root).some(({ node }) =>
-    classOf(node) !== undefined && placesIn(node).some((place) => isRecord(bare(place.node).base))
-  )

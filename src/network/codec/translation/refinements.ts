@@ -2,7 +2,6 @@
 import { bytesOf, CodecError, Reader } from "../bytes.js"
 import type { Described, Rule } from "../description/shape.js"
 import { bare, isImplied, isOtherMeaning, say } from "../description/typeNames.js"
-import { hasInvalidDates } from "../tree/Schemas.js"
 import { Refusal, refusing, type Relate, type Relation, type Run } from "./relation.js"
 
 export const relateRefined = (out: Relation, w: Described, r: Described, go: Relate): void => {
@@ -29,9 +28,8 @@ export const relateRefined = (out: Relation, w: Described, r: Described, go: Rel
 /** The filters that refuse only `Invalid Date`. */
 export const validDate: ReadonlyArray<Rule> = ["Date", "ValidDateFromSelf", "validDate"].map((name) => ({ name }))
 
-/** Where no Schema has invalid dates, a stored one is an exception, which the codec reports when it reads it. */
-const isAssumed = (rule: Rule, { shape }: Described): boolean =>
-  !hasInvalidDates && shape.kind === "date" && isImplied(rule, validDate)
+/** `Schema.Date` has no invalid dates. One that Effect 3 has stored is an exception, which the codec reports when it reads it. */
+const isAssumed = (rule: Rule, { shape }: Described): boolean => shape.kind === "date" && isImplied(rule, validDate)
 
 const onlyValue = (run: Run): Uint8Array => bytesOf((writer) => run(new Reader(new Uint8Array()), writer))
 

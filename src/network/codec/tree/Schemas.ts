@@ -1,4 +1,4 @@
-/** What the source needs of a Schema, where Effect 3 and Effect 4 have other trees and members. */
+/** What other modules need of a Schema: its tree, the parsers of that, and a few of its properties. */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -10,7 +10,7 @@ import { encoderOf } from "./parser.js"
 
 export { astOf } from "./lowering.js"
 export { decoderOf, encoderOf, guardOf } from "./parser.js"
-export type { Parse } from "./SchemaAST.js"
+export type { Parse } from "./SchemaTree.js"
 
 /** True for what the constructor of a class, or `make` of a Schema, throws for an invalid value. */
 export const isValidationError = (error: unknown): boolean =>
@@ -47,9 +47,6 @@ export const fromText = <A, R>(
     ),
     encode: SchemaGetter.transform(encode)
   }))
-
-/** Whether a Schema of dates can accept `Invalid Date`. */
-export const hasInvalidDates: boolean = false
 
 /** The major version of Effect. */
 export const edition: 3 | 4 = 4

@@ -1,6 +1,6 @@
 /**
- * The stored forms of the data types of Effect. They belong to Synod: each is the encoding that the Schema of the same
- * name has in Effect 3, whatever Effect 4 would write.
+ * The stored forms of the data types of Effect. They belong to Synod, and stay the same whatever Effect's own
+ * codecs write. Stores contain them, so none may change.
  */
 import * as BigDecimal from "effect/BigDecimal"
 import * as Cause from "effect/Cause"
@@ -17,60 +17,60 @@ import * as Schema from "effect/Schema"
 import { type Check, refined } from "./filters.js"
 import { inStoredOrder } from "./order.js"
 import { refusal } from "./parser.js"
-import * as AST from "./SchemaAST.js"
+import * as Tree from "./SchemaTree.js"
 
 /** The encoded side of a data type, and its transformation. */
-export type Form = readonly [from: AST.AST, transformation: AST.FinalTransformation]
+export type Form = readonly [from: Tree.Node, transformation: Tree.FinalTransformation]
 
 export interface DataType {
   /** The name of the type in descriptions. */
   readonly name: string
-  /** The identifier of its Schema in Effect 3. That of the bare type ends in `FromSelf`. */
+  /** Its identifier in descriptions. That of the bare type ends in `FromSelf`. */
   readonly identifier?: string
   /** Whether the codec has a layout for the bare type. It then uses the form only within another form. */
   readonly hasLayout?: true
-  /** Defaults to the JSON form of Effect 4. */
-  readonly form?: (...parameters: ReadonlyArray<AST.AST>) => Form
+  /** Defaults to the JSON form that Effect gives the type. */
+  readonly form?: (...parameters: ReadonlyArray<Tree.Node>) => Form
 }
 
-export const string = AST.keyword("String")
-export const number = AST.keyword("Number")
-export const bigint = AST.keyword("BigInt")
+export const string = Tree.keyword("String")
+export const number = Tree.keyword("Number")
+export const bigint = Tree.keyword("BigInt")
 
-export const checked = (from: AST.AST, checks: ReadonlyArray<Check>): AST.AST =>
+export const checked = (from: Tree.Node, checks: ReadonlyArray<Check>): Tree.Node =>
   checks.reduce((ast, _, i) => refined(ast, checks, i), from)
 
 const integer = checked(number, Schema.Int.ast.checks!)
 const natural = checked(number, Schema.Natural.ast.checks!)
 
-const union = (...members: ReadonlyArray<AST.AST>) => AST.Union.make(members)
-const array = (item: AST.AST) => new AST.TupleType([], [new AST.Type(item)], true)
-const tuple = (...all: ReadonlyArray<AST.AST>) =>
-  new AST.TupleType(all.map((one) => new AST.OptionalType(one, false)), [], true)
-const tagged = (tag: string, fields: Readonly<Record<string, AST.AST>> = {}) =>
-  new AST.TypeLiteral(
-    Object.entries({ _tag: new AST.Literal(tag), ...fields }).map(([name, type]) =>
-      new AST.PropertySignature(name, type, false, true)
+const union = (...members: ReadonlyArray<Tree.Node>) => Tree.Union.make(members)
+const array = (item: Tree.Node) => new Tree.TupleType([], [new Tree.Type(item)])
+const tuple = (...all: ReadonlyArray<Tree.Node>) =>
+  new Tree.TupleType(all.map((one) => new Tree.OptionalType(one, false)), [])
+const tagged = (tag: string, fields: Readonly<Record<string, Tree.Node>> = {}) =>
+  new Tree.TypeLiteral(
+    Object.entries({ _tag: new Tree.Literal(tag), ...fields }).map(([name, type]) =>
+      new Tree.PropertySignature(name, type, false, true)
     ),
     []
   )
 
 /** The parser has checked the types of both sides. */
-const total = <I, A>(decode: (input: I) => A, encode: (value: A) => I): AST.FinalTransformation =>
-  new AST.FinalTransformation(
+const total = <I, A>(decode: (input: I) => A, encode: (value: A) => I): Tree.FinalTransformation =>
+  new Tree.FinalTransformation(
     (input) => Result.succeed(decode(input as I)),
     (value) => Result.succeed(encode(value as A))
   )
 
 const text = <A>(decode: (input: string) => Option.Option<A>, encode: (value: A) => string): Form => [
   string,
-  new AST.FinalTransformation(
+  new Tree.FinalTransformation(
     (input) => Option.match(decode(String(input)), { onNone: () => refusal, onSome: Result.succeed }),
     (value) => Result.succeed(encode(value as A))
   )
 ]
 
-export const bigintFromString = new AST.Transformation(
+export const bigintFromString = new Tree.Transformation(
   string,
   bigint,
   text((input) => /^-?\d+$/.test(input) ? Option.some(BigInt(input)) : Option.none(), String)[1],
@@ -79,9 +79,9 @@ export const bigintFromString = new AST.Transformation(
 
 type StoredDuration = Duration.DurationValue | readonly [seconds: number, nanos: number]
 
-/** Effect 3 would read a negative Duration as zero. */
-export const nonNegative = ({ decode, encode }: AST.FinalTransformation): AST.FinalTransformation =>
-  new AST.FinalTransformation(decode, (value) =>
+/** The stored forms of a Duration have no sign. */
+export const nonNegative = ({ decode, encode }: Tree.FinalTransformation): Tree.FinalTransformation =>
+  new Tree.FinalTransformation(decode, (value) =>
     Duration.isDuration(value) && Duration.isNegative(value)
       ? Result.fail("a negative Duration has no encoding; store its milliseconds as a number")
       : encode(value))
@@ -89,7 +89,7 @@ export const nonNegative = ({ decode, encode }: AST.FinalTransformation): AST.Fi
 const duration: Form = [
   union(
     union(tagged("Millis", { millis: natural }), tagged("Nanos", { nanos: bigintFromString }), tagged("Infinity")),
-    union(tuple(natural, natural), tuple(new AST.Literal(-1), new AST.Literal(0)))
+    union(tuple(natural, natural), tuple(new Tree.Literal(-1), new Tree.Literal(0)))
   ),
   nonNegative(total<StoredDuration, Duration.Duration>(
     (input) =>
@@ -116,15 +116,15 @@ type StoredCause =
   | { readonly _tag: "Interrupt"; readonly fiberId: StoredFiber }
   | { readonly _tag: "Sequential" | "Parallel"; readonly left: StoredCause; readonly right: StoredCause }
 
-const fiber: AST.AST = union(
+const fiber: Tree.Node = union(
   tagged("None"),
   tagged("Runtime", { id: integer, startTimeMillis: integer }),
-  tagged("Composite", { left: new AST.Suspend(() => fiber), right: new AST.Suspend(() => fiber) })
+  tagged("Composite", { left: new Tree.Suspend(() => fiber), right: new Tree.Suspend(() => fiber) })
 )
 
-const causeTree = (error: AST.AST, defect: AST.AST): AST.AST => {
-  const part = new AST.Suspend(() => tree)
-  const tree: AST.AST = union(
+const causeTree = (error: Tree.Node, defect: Tree.Node): Tree.Node => {
+  const part = new Tree.Suspend(() => tree)
+  const tree: Tree.Node = union(
     tagged("Empty"),
     tagged("Fail", { error }),
     tagged("Die", { defect }),
@@ -181,31 +181,34 @@ type StoredResult = { readonly _tag: "Right"; readonly right: unknown } | {
 
 type Entry = readonly [unknown, unknown]
 
-/** Effect 3 compares plain objects and arrays by reference, so it may have stored keys that Effect 4 would merge. */
+const equalKeys = "two keys of a HashMap or HashSet are equal, which Effect 3 could store. " +
+  "To keep all entries, migrate from a Schema that reads the collection as an array (docs/reference/effect-3.md)"
+
+/** Effect 3 compared plain objects and arrays by reference, so it may have stored equal keys. To merge them would lose entries. */
 const hashed = <A, C extends Iterable<A>>(
   make: (all: ReadonlyArray<A>) => C,
   sizeOf: (self: C) => number,
   keyOf: (one: A) => unknown
-): AST.FinalTransformation =>
-  new AST.FinalTransformation(
+): Tree.FinalTransformation =>
+  new Tree.FinalTransformation(
     (input) => {
       const all = input as ReadonlyArray<A>
       const self = make(all)
       return sizeOf(self) < all.length && all.some((one) => Predicate.isObjectKeyword(keyOf(one)))
-        ? Result.fail("two keys of a HashMap or HashSet are equal in Effect 4; merge them on Effect 3 first")
+        ? Result.fail(equalKeys)
         : Result.succeed(self)
     },
     (self) => Result.succeed(inStoredOrder(self as C, keyOf))
   )
 
-/** The data types by the name of their Schema in Effect 4. */
+/** The data types by the name of their Schema. */
 export const dataTypes: Readonly<Record<string, DataType>> = {
   Option: {
     name: "effect/Option",
     hasLayout: true,
     form: (value) => [
-      AST.Union.make([tagged("None"), tagged("Some", { value: value! })], {
-        description: `OptionEncoded<${AST.nameWhileBuilding(value!)}>`
+      Tree.Union.make([tagged("None"), tagged("Some", { value: value! })], {
+        description: `OptionEncoded<${Tree.nameWhileBuilding(value!)}>`
       }),
       total<{ readonly _tag: string; readonly value?: unknown }, Option.Option<unknown>>(
         (input) => input._tag === "None" ? Option.none() : Option.some(input.value),
@@ -217,8 +220,8 @@ export const dataTypes: Readonly<Record<string, DataType>> = {
     name: "effect/Either",
     hasLayout: true,
     form: (right, left) => [
-      AST.Union.make([tagged("Right", { right: right! }), tagged("Left", { left: left! })], {
-        description: `EitherEncoded<${AST.nameWhileBuilding(left!)}, ${AST.nameWhileBuilding(right!)}>`
+      Tree.Union.make([tagged("Right", { right: right! }), tagged("Left", { left: left! })], {
+        description: `EitherEncoded<${Tree.nameWhileBuilding(left!)}, ${Tree.nameWhileBuilding(right!)}>`
       }),
       total<StoredResult, Result.Result<unknown, unknown>>(
         (input) => input._tag === "Left" ? Result.fail(input.left) : Result.succeed(input.right),
@@ -329,9 +332,9 @@ export const dataTypes: Readonly<Record<string, DataType>> = {
 export const timeZoneFromString: Form = text(DateTime.zoneFromString, DateTime.zoneToString)
 
 /** An error keeps its name and its message. Any other defect becomes a text. */
-export const defect: AST.AST = new AST.Transformation(
-  AST.unknownKeyword,
-  AST.unknownKeyword,
+export const defect: Tree.Node = new Tree.Transformation(
+  Tree.unknownKeyword,
+  Tree.unknownKeyword,
   total<unknown, unknown>(
     (input) => {
       if (!Predicate.hasProperty(input, "message") || typeof input.message !== "string") return textOf(input)

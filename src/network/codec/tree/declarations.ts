@@ -1,4 +1,4 @@
-/** Declarations, classes and the transformations of Effect, as the nodes that Effect 3 has for them. */
+/** Declarations, classes and the transformations of Effect, as nodes of the tree. */
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
@@ -8,23 +8,23 @@ import * as Types from "./dataTypes.js"
 import { namesIn } from "./filters.js"
 import { encoderOf, refusal } from "./parser.js"
 import { gettersOf, parseOf, parsersOf, transformationOf } from "./running.js"
-import * as AST from "./SchemaAST.js"
+import * as Tree from "./SchemaTree.js"
 
 /** The annotation of a bare type that returns the type with its stored form. */
 export const FormId = "form"
 
-export type WithForm = (bare: AST.Declaration) => AST.AST
+export type WithForm = (bare: Tree.Declaration) => Tree.Node
 
 /** Lowers the encoded side of a link. Each of `standIns` stands for one of the parameters. */
-export type LowerSide = (side: Source.AST, standIns: ReadonlyMap<Source.AST, AST.AST>) => AST.AST
+export type LowerSide = (side: Source.AST, standIns: ReadonlyMap<Source.AST, Tree.Node>) => Tree.Node
 
 const nameOf = ({ annotations }: Source.Declaration): string | undefined =>
   (annotations?.["representation"] as { readonly id: string } | undefined)?.id.replace("effect/schema/", "")
 
-/** Adds the annotations of the application. As in Effect 3, any of them removes the identifier. */
-export const annotated = (node: AST.AST, annotations: object = {}): AST.AST =>
+/** Adds the annotations of the application. Any of them removes the identifier. */
+export const annotated = (node: Tree.Node, annotations: object = {}): Tree.Node =>
   Reflect.ownKeys(annotations).some((key) => !/^(representation|expected|to[A-Z]\w+)$/.test(String(key)))
-    ? AST.annotations(node, namesIn(annotations))
+    ? Tree.annotations(node, namesIn(annotations))
     : node
 
 /**
@@ -33,23 +33,23 @@ export const annotated = (node: AST.AST, annotations: object = {}): AST.AST =>
  */
 export const declaration = (
   ast: Source.Declaration,
-  parameters: ReadonlyArray<AST.AST>,
+  parameters: ReadonlyArray<Tree.Node>,
   isEncoded: boolean,
   lowerSide: LowerSide
-): AST.AST => {
+): Tree.Node => {
   const name = nameOf(ast) ?? ""
   const type = Object.hasOwn(Types.dataTypes, name) ? Types.dataTypes[name] : undefined
   const names = namesIn(ast.annotations)
-  if (name === "TimeZone") return annotated(isEncoded ? timeZone() : AST.typeAST(timeZone()), ast.annotations)
+  if (name === "TimeZone") return annotated(isEncoded ? timeZone() : Tree.typeAST(timeZone()), ast.annotations)
   if (type === undefined) return foreign(ast, parameters, isEncoded, lowerSide)
   const withForm: WithForm = (bare) => {
     const [from, transformation] = type.form?.(...bare.typeParameters) ?? linked(ast, bare.typeParameters, lowerSide)!
     const identifier = name === "Date" ? "DateFromString" : type.identifier
-    return new AST.Transformation(from, AST.typeAST(bare), transformation, { identifier })
+    return new Tree.Transformation(from, Tree.typeAST(bare), transformation, { identifier })
   }
-  const texts = parameters.map((parameter) => AST.nameWhileBuilding(isEncoded ? AST.typeAST(parameter) : parameter))
+  const texts = parameters.map((parameter) => Tree.nameWhileBuilding(isEncoded ? Tree.typeAST(parameter) : parameter))
   const [decode, encode] = name === "Date" ? [anyDate, anyDate] : parsersOf(ast)
-  const bare = new AST.Declaration(parameters, decode, encode, {
+  const bare = new Tree.Declaration(parameters, decode, encode, {
     typeConstructor: { _tag: type.name },
     identifier: type.identifier && `${type.identifier}FromSelf`,
     description: name === "Redacted"
@@ -58,45 +58,45 @@ export const declaration = (
     ...(!type.hasLayout && { [FormId]: withForm })
   })
   const identifier = String(names["identifier"])
-  if (identifier === "ValidDateFromSelf") return new AST.Refinement(bare, validDate, { identifier })
+  if (identifier === "ValidDateFromSelf") return new Tree.Refinement(bare, validDate, { identifier })
   if (identifier.endsWith("FromSelf")) return bare
-  if (Object.getOwnPropertySymbols(names).length > 0) return AST.annotations(bare, names) // it may have a codec
+  if (Object.getOwnPropertySymbols(names).length > 0) return Tree.annotations(bare, names) // it may have a codec
   const whole = isEncoded && (name !== "Uint8Array" || identifier === name) ? withForm(bare) : bare
   return annotated(name === "Date" ? valid(whole) : whole, ast.annotations)
 }
 
-const anyDate = (): AST.Parse => (input) => input instanceof Date ? Result.succeed(input) : refusal
+const anyDate = (): Tree.Parse => (input) => input instanceof Date ? Result.succeed(input) : refusal
 
 const validDate = (value: unknown) => Number.isNaN(Number(value)) ? Option.some(value) : Option.none()
 
-const valid = (date: AST.AST): AST.AST =>
-  new AST.Refinement(date, validDate, { identifier: "Date", title: "validDate" })
+const valid = (date: Tree.Node): Tree.Node =>
+  new Tree.Refinement(date, validDate, { identifier: "Date", title: "validDate" })
 
-const plain = ({ ast }: { readonly ast: Source.Declaration }, isEncoded = false): AST.AST =>
+const plain = ({ ast }: { readonly ast: Source.Declaration }, isEncoded = false): Tree.Node =>
   declaration(ast, [], isEncoded, () => Types.string) // these types have forms of their own
 
-const timeZone = (): AST.AST => {
+const timeZone = (): Tree.Node => {
   const [from, transformation] = Types.timeZoneFromString
-  const zones = AST.Union.make([plain(Schema.TimeZoneOffset), plain(Schema.TimeZoneNamed)])
-  return new AST.Transformation(from, zones, transformation, { identifier: "TimeZone" })
+  const zones = Tree.Union.make([plain(Schema.TimeZoneOffset), plain(Schema.TimeZoneNamed)])
+  return new Tree.Transformation(from, zones, transformation, { identifier: "TimeZone" })
 }
 
-/** A type that Effect 3 does not have, or one of the application. It is stored in its JSON form if it has one. */
+/** A type that `dataTypes.ts` does not have, or one of the application. It is stored in its JSON form if it has one. */
 const foreign = (
   ast: Source.Declaration,
-  parameters: ReadonlyArray<AST.AST>,
+  parameters: ReadonlyArray<Tree.Node>,
   isEncoded: boolean,
   lowerSide: LowerSide
-): AST.AST => {
+): Tree.Node => {
   const names = namesIn(ast.annotations)
   const name = nameOf(ast)
   const hasForm = name !== "Error" && Object.getOwnPropertySymbols(names).length === 0 &&
     linkOf(ast, parameters.map(() => Schema.Unknown)) !== undefined
   const withForm: WithForm = (bare) => {
     const [from, transformation] = linked(ast, bare.typeParameters, lowerSide)!
-    return new AST.Transformation(from, AST.typeAST(bare), transformation)
+    return new Tree.Transformation(from, Tree.typeAST(bare), transformation)
   }
-  const bare = new AST.Declaration(parameters, ...parsersOf(ast), {
+  const bare = new Tree.Declaration(parameters, ...parsersOf(ast), {
     title: name,
     description: ast.annotations?.["expected"],
     ...names,
@@ -112,7 +112,7 @@ const linkOf = ({ annotations = {} }: Source.Declaration, parameters: ReadonlyAr
 
 const linked = (
   ast: Source.Declaration,
-  parameters: ReadonlyArray<AST.AST>,
+  parameters: ReadonlyArray<Tree.Node>,
   lowerSide: LowerSide
 ): Types.Form | undefined => {
   const standIns = parameters.map(() => Schema.suspend(() => Schema.Unknown))
@@ -126,36 +126,36 @@ type Class = Source.Declaration & { readonly annotations: { readonly "~construct
 export const isClass = (ast: Source.AST): ast is Class =>
   ast._tag === "Declaration" && ast.annotations?.["~constructor"] !== undefined
 
-const classEncoders = new WeakMap<object, AST.Declaration["encodeUnknown"]>()
+const classEncoders = new WeakMap<object, Tree.Declaration["encodeUnknown"]>()
 
 /** A class with these fields. Without `hasEncoding` it is the Type side of the class. */
-export const classOf = (ast: Source.Declaration, fields: AST.AST, hasEncoding: boolean): AST.AST => {
+export const classOf = (ast: Source.Declaration, fields: Tree.Node, hasEncoding: boolean): Tree.Node => {
   const names = namesIn(ast.annotations)
   const identifier = String(names["identifier"])
   const { link } = (ast.annotations!["~constructor"] as (parameters: ReadonlyArray<Source.AST>) => {
     readonly link: Source.Link
   })(ast.typeParameters)
   const make = parseOf(gettersOf(link).decode)
-  const type = AST.typeAST(fields)
+  const type = Tree.typeAST(fields)
   const [decode] = parsersOf(ast)
-  const encode = classEncoders.get(ast.run) ?? ((): AST.Parse => {
-    const [asInstance, asFields] = [decode(AST.unknownKeyword), encoderOf(type)]
+  const encode = classEncoders.get(ast.run) ?? ((): Tree.Parse => {
+    const [asInstance, asFields] = [decode(Tree.unknownKeyword), encoderOf(type)]
     return (input) => Result.orElse(asInstance(input), () => Result.flatMap(asFields(input), make))
   })
   classEncoders.set(ast.run, encode)
-  const to = new AST.Declaration([fields], decode, encode, { ...names, surrogate: AST.annotations(type, names) })
+  const to = new Tree.Declaration([fields], decode, encode, { ...names, surrogate: Tree.annotations(type, names) })
   if (!hasEncoding) return to
-  const from = AST.annotations(fields, { autoTitle: `${identifier} (Encoded side)` })
-  return new AST.Transformation(from, to, new AST.FinalTransformation(make, Result.succeed), { surrogate: fields })
+  const from = Tree.annotations(fields, { autoTitle: `${identifier} (Encoded side)` })
+  return new Tree.Transformation(from, to, new Tree.FinalTransformation(make, Result.succeed), { surrogate: fields })
 }
 
 /** Builds the node of a Schema of Effect from the transformation of its link. It covers the checks of that Schema. */
-type Build = (transformation: AST.FinalTransformation) => AST.AST
+type Build = (transformation: Tree.FinalTransformation) => Tree.Node
 
-const named = (identifier: string, from: AST.AST, to: () => AST.AST): Build => (transformation) =>
-  new AST.Transformation(from, to(), transformation, { identifier })
+const named = (identifier: string, from: Tree.Node, to: () => Tree.Node): Build => (transformation) =>
+  new Tree.Transformation(from, to(), transformation, { identifier })
 
-const date = (): AST.AST => plain(Schema.Date.annotate({ identifier: "DateFromSelf" }))
+const date = (): Tree.Node => plain(Schema.Date.annotate({ identifier: "DateFromSelf" }))
 
 const numberFromString = named("NumberFromString", Types.string, () => Types.number)
 
@@ -187,7 +187,7 @@ const builds: ReadonlyArray<readonly [Schema.Top, Build]> = [
     ofDuration(named(
       "DurationFromNanos",
       Types.checked(Types.bigint, [Schema.isGreaterThanOrEqualToBigInt(0n, { title: "nonNegativeBigInt" })]),
-      () => new AST.Refinement(plain(Schema.Duration), finiteDuration, { description: "a finite duration" })
+      () => new Tree.Refinement(plain(Schema.Duration), finiteDuration, { description: "a finite duration" })
     ))
   ],
   ...(["StringFromBase64", "StringFromBase64Url", "StringFromHex", "StringFromUriComponent"] as const).map((name) =>
@@ -205,7 +205,7 @@ const builds: ReadonlyArray<readonly [Schema.Top, Build]> = [
 ]
 
 /** The Schema of Effect that has this link, and its node. */
-export const ofEffect = (link: Source.Link): readonly [Source.AST, AST.AST] | undefined => {
+export const ofEffect = (link: Source.Link): readonly [Source.AST, Tree.Node] | undefined => {
   const found = builds.find(([{ ast }]) => {
     const own = ast.encoding![0]!
     return own.transformation === link.transformation && own.to.annotations === link.to.annotations &&
@@ -223,12 +223,12 @@ export const isPlainJson = (link: Source.Link): boolean =>
   link.to.annotations === jsonText.annotations &&
   (Reflect.get(gettersOf(link).encode, Symbol.for("~effect/Schema/content")) as Content)?.preserveSchema === true
 
-/** Effect 3 reads JSON text in two steps, and a description names the first. */
-export const transformed = (from: AST.AST, to: AST.AST, link: Source.Link): AST.AST =>
+/** JSON text is read in two steps, because a description names the first. */
+export const transformed = (from: Tree.Node, to: Tree.Node, link: Source.Link): Tree.Node =>
   link.to.annotations !== jsonText.annotations
-    ? new AST.Transformation(from, to, transformationOf(link))
-    : new AST.Transformation(
-      new AST.Transformation(from, AST.unknownKeyword, transformationOf(link), { title: "parseJson" }),
+    ? new Tree.Transformation(from, to, transformationOf(link))
+    : new Tree.Transformation(
+      new Tree.Transformation(from, Tree.unknownKeyword, transformationOf(link), { title: "parseJson" }),
       to,
-      new AST.FinalTransformation(Result.succeed, Result.succeed)
+      new Tree.FinalTransformation(Result.succeed, Result.succeed)
     )

@@ -1,6 +1,6 @@
 /**
- * Fields with a default, with another encoded name, or that are optional on one side only. Effect 4 has them as links of
- * the field, and Effect 3 as a transformation of the whole struct.
+ * Fields with a default, with another encoded name, or that are optional on one side only. Effect has them as links of
+ * the field, and the tree as a transformation of the whole struct.
  */
 import * as Function from "effect/Function"
 import * as Option from "effect/Option"
@@ -11,27 +11,27 @@ import * as SchemaGetter from "effect/SchemaGetter"
 import { containerOf, hasAdded, type Origin, unwrap } from "./origins.js"
 import { decoderOf, encoderOf } from "./parser.js"
 import { type Getter, gettersOf, optionally } from "./running.js"
-import * as AST from "./SchemaAST.js"
+import * as Tree from "./SchemaTree.js"
 
 /** `isLast` is false for a part whose encoded side a link reads. */
-export type Lower = (ast: Source.AST, origin: Origin | undefined, isLast?: boolean) => AST.AST
+export type Lower = (ast: Source.AST, origin: Origin | undefined, isLast?: boolean) => Tree.Node
 
 interface Field {
-  readonly from: AST.PropertySignature
-  readonly to: AST.PropertySignature
+  readonly from: Tree.PropertySignature
+  readonly to: Tree.PropertySignature
   /** Absent if the Schema of `from` says everything. */
-  readonly move?: AST.PropertySignatureTransformation
+  readonly move?: Tree.PropertySignatureTransformation
 }
 
-export const structOf = (fields: ReadonlyArray<Field>, entries: ReadonlyArray<AST.IndexSignature>): AST.AST => {
+export const structOf = (fields: ReadonlyArray<Field>, entries: ReadonlyArray<Tree.IndexSignature>): Tree.Node => {
   const moves = fields.flatMap(({ move }) => move ?? [])
   const encoded = fields.map(({ from }) => from)
-  if (moves.length === 0) return new AST.TypeLiteral(encoded, entries)
-  return new AST.Transformation(
-    new AST.TypeLiteral(encoded, entries, { autoTitle: "Struct (Encoded side)" }),
-    new AST.TypeLiteral(
+  if (moves.length === 0) return new Tree.TypeLiteral(encoded, entries)
+  return new Tree.Transformation(
+    new Tree.TypeLiteral(encoded, entries, { autoTitle: "Struct (Encoded side)" }),
+    new Tree.TypeLiteral(
       fields.map(({ to }) => to),
-      entries.map(({ parameter, type }) => new AST.IndexSignature(parameter, AST.typeAST(type), true)),
+      entries.map(({ parameter, type }) => new Tree.IndexSignature(parameter, Tree.typeAST(type))),
       { autoTitle: "Struct (Type side)" }
     ),
     { _tag: "TypeLiteralTransformation", propertySignatureTransformations: moves }
@@ -51,18 +51,18 @@ export const fieldOf = (
   const isReadonly = ast.context?.isMutable !== true
   const isAbsent = ast.encoding === undefined ? isOptional : Source.isOptional(Source.toEncoded(ast))
   return {
-    from: new AST.PropertySignature(encodedName, from, isAbsent, isReadonly),
+    from: new Tree.PropertySignature(encodedName, from, isAbsent, isReadonly),
     get to() {
-      return new AST.PropertySignature(name, AST.typeAST(to), isOptional, isReadonly)
+      return new Tree.PropertySignature(name, Tree.typeAST(to), isOptional, isReadonly)
     },
     ...((sides.decode !== undefined || name !== encodedName) &&
       { move: { from: encodedName, to: name, decode, encode } })
   }
 }
 
-interface Sides extends Partial<Pick<AST.PropertySignatureTransformation, "decode" | "encode">> {
-  readonly from: AST.AST
-  readonly to?: AST.AST
+interface Sides extends Partial<Pick<Tree.PropertySignatureTransformation, "decode" | "encode">> {
+  readonly from: Tree.Node
+  readonly to?: Tree.Node
 }
 
 const sidesOf = (ast: Source.AST, origin: Origin | undefined, lower: Lower): Sides => {
@@ -103,10 +103,10 @@ const sidesOf = (ast: Source.AST, origin: Origin | undefined, lower: Lower): Sid
 /** Whether only an absent key gets the default, or also `undefined`. */
 type Form = "key" | "undefined"
 
-const withDefault = (field: Source.AST, present: AST.AST, form: Form): Sides => {
+const withDefault = (field: Source.AST, present: Tree.Node, form: Form): Sides => {
   const decode = Schema.decodeUnknownOption(Schema.Struct({ value: Schema.make<Schema.Codec<unknown>>(field) }))
   return {
-    from: form === "key" ? present : AST.Union.make([present, AST.keyword("Undefined")]),
+    from: form === "key" ? present : Tree.Union.make([present, Tree.keyword("Undefined")]),
     to: present,
     decode: (input) =>
       Option.isSome(input) && (form === "key" || input.value !== undefined)

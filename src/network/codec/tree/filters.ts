@@ -1,16 +1,16 @@
-/** The checks of Effect 4 as refinements, with the names and the limits that their descriptions have in Effect 3. */
+/** The checks of Effect as refinements, with the names and the limits that they have in stored descriptions. */
 import * as BigDecimal from "effect/BigDecimal"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Source from "effect/SchemaAST"
-import * as AST from "./SchemaAST.js"
+import * as Tree from "./SchemaTree.js"
 
 export type Check = Source.Check<never>
 
 type Filter = Source.Filter<never>
 
-/** The annotations of a Schema of Effect 4 that name it, and those whose keys are symbols. */
-export const namesIn = (annotations: object = {}): AST.Annotations =>
+/** The annotations of a Schema that name it, and those whose keys are symbols. */
+export const namesIn = (annotations: object = {}): Tree.Annotations =>
   Object.fromEntries(
     Reflect.ownKeys(annotations)
       .filter((key) => typeof key === "symbol" || ["identifier", "title", "description"].includes(key))
@@ -21,46 +21,46 @@ const lastCheckOf = ({ ast }: Schema.Top): Check => ast.checks!.at(-1)!
 
 const [int, natural] = [Schema.Int, Schema.Natural].map(lastCheckOf) as [Filter, Filter]
 
-/** The Schemas of Effect that have an identifier in Effect 3. */
+/** The Schemas of Effect that have an identifier in descriptions. */
 const identifiers = new Map<Check, string>(
   (["Int", "Finite", "NonEmptyString", "Trimmed", "Char"] as const).map((name) => [lastCheckOf(Schema[name]), name])
 )
 
-/** Adds the check at `index` to a node. `Natural` has the checks of `NonNegativeInt` in the other order. */
-export const refined = (from: AST.AST, checks: ReadonlyArray<Check>, index: number): AST.AST => {
+/** Adds the check at `index` to a node. `Natural` is described as `NonNegativeInt`, with its checks in the other order. */
+export const refined = (from: Tree.Node, checks: ReadonlyArray<Check>, index: number): Tree.Node => {
   const check = checks[index]!
   if (check === int && isNatural(checks[index + 1])) return from
   if (checks[index - 1] !== int || !isNatural(check)) return add(from, check, identifiers.get(check))
   const whole = add(add(from, natural, "NonNegative"), int, "NonNegativeInt")
-  return check === natural ? whole : AST.annotations(whole, namesIn(check.annotations))
+  return check === natural ? whole : Tree.annotations(whole, namesIn(check.annotations))
 }
 
 const isNatural = (check: Check | undefined): boolean => check?._tag === "Filter" && check.run === natural.run
 
-const add = (from: AST.AST, check: Check, identifier?: string): AST.AST => {
+const add = (from: Tree.Node, check: Check, identifier?: string): Tree.Node => {
   const names = { ...(identifier !== undefined && { identifier }), ...namesIn(check.annotations) }
   if (check._tag === "FilterGroup") {
-    const all = check.checks.reduce((ast: AST.AST, one) => add(ast, one), from)
-    return Reflect.ownKeys(names).length === 0 ? all : AST.annotations(all, names)
+    const all = check.checks.reduce((ast: Tree.Node, one) => add(ast, one), from)
+    return Reflect.ownKeys(names).length === 0 ? all : Tree.annotations(all, names)
   }
   const rules = rulesOf(check, isArray(from))
-  return rules.reduce<AST.AST>(
-    (ast, rule, i) => new AST.Refinement(ast, filterOf(check), i < rules.length - 1 ? rule : { ...rule, ...names }),
+  return rules.reduce<Tree.Node>(
+    (ast, rule, i) => new Tree.Refinement(ast, filterOf(check), i < rules.length - 1 ? rule : { ...rule, ...names }),
     from
   )
 }
 
-const isArray = (ast: AST.AST): boolean =>
+const isArray = (ast: Tree.Node): boolean =>
   ast._tag === "Refinement"
     ? isArray(ast.from)
     : ast._tag === "Transformation"
     ? isArray(ast.to)
     : ast._tag === "TupleType"
 
-const filters = new WeakMap<object, AST.Refinement["filter"]>()
+const filters = new WeakMap<object, Tree.Refinement["filter"]>()
 
 /** The codec compares filters by their identity. */
-const filterOf = ({ run }: Filter): AST.Refinement["filter"] => {
+const filterOf = ({ run }: Filter): Tree.Refinement["filter"] => {
   const filter = filters.get(run) ?? ((value) => Option.fromUndefinedOr(run(value as never, Source.unknown, {})))
   filters.set(run, filter)
   return filter
@@ -69,7 +69,7 @@ const filterOf = ({ run }: Filter): AST.Refinement["filter"] => {
 type Payload = Readonly<Record<string, unknown>>
 
 /** The annotations of the refinements that stand for a filter. */
-const rulesOf = ({ annotations = {} }: Filter, isList: boolean): ReadonlyArray<AST.Annotations> => {
+const rulesOf = ({ annotations = {} }: Filter, isList: boolean): ReadonlyArray<Tree.Annotations> => {
   const { id, payload } = annotations["representation"] as { id: string; payload: Payload | null } | undefined ?? {}
   const bounds = annotations["arbitraryConstraint"] as Payload | undefined
   if (bounds?.["order"] === BigDecimal.Order) return bounded("BigDecimal", bounds)
@@ -85,16 +85,16 @@ const rulesOf = ({ annotations = {} }: Filter, isList: boolean): ReadonlyArray<A
 
 const lowered = (name: string): string => name.charAt(0).toLowerCase() + name.slice(1)
 
-const limits = (title: string, jsonSchema: object): AST.Annotations => ({ title, jsonSchema, schemaId: title })
+const limits = (title: string, jsonSchema: object): Tree.Annotations => ({ title, jsonSchema, schemaId: title })
 
-const matching = (title: string, pattern: string): AST.Annotations => ({ title, jsonSchema: { pattern } })
+const matching = (title: string, pattern: string): Tree.Annotations => ({ title, jsonSchema: { pattern } })
 
-/** Effect 3 keeps the parameters of a filter under such a key. */
-const parameters = (kind: string, ...values: ReadonlyArray<string>): AST.Annotations => ({
+/** The parameters of a filter, which `../schema/sources.ts` adds to a description. */
+const parameters = (kind: string, ...values: ReadonlyArray<string>): Tree.Annotations => ({
   [Symbol.for(`effect/SchemaId/${kind}`)]: values
 })
 
-const pattern = (source: string, flags: string): AST.Annotations => ({
+const pattern = (source: string, flags: string): Tree.Annotations => ({
   description: `a string matching the pattern ${source}`,
   jsonSchema: { pattern: source },
   ...parameters("Pattern", `/${source}/${flags}`)
@@ -113,7 +113,7 @@ const ulid = {
   description: "a Universally Unique Lexicographically Sortable Identifier"
 }
 
-type Rules = Readonly<Record<string, (payload: Payload) => AST.Annotations | undefined>>
+type Rules = Readonly<Record<string, (payload: Payload) => Tree.Annotations | undefined>>
 
 const rules: Rules = {
   Int: () => limits("int", { type: "integer" }),
@@ -147,8 +147,8 @@ const ofLists: Rules = {
     limits(`itemsCount(${String(minimum)})`, { minItems: minimum, maxItems: maximum })
 }
 
-/** The bounds of a number, or of another `type`. Effect 3 needs two filters for a range that excludes a bound. */
-const bounded = (type: string, bounds: Payload): ReadonlyArray<AST.Annotations> => {
+/** The bounds of a number, or of another `type`. A range that excludes a bound is described as two filters. */
+const bounded = (type: string, bounds: Payload): ReadonlyArray<Tree.Annotations> => {
   const { exclusiveMaximum, exclusiveMinimum, maximum, minimum } = bounds
   if (minimum !== undefined && maximum !== undefined && !exclusiveMinimum && !exclusiveMaximum) {
     return [bound(type, "Between", { minimum, maximum })]
@@ -162,7 +162,7 @@ const bounded = (type: string, bounds: Payload): ReadonlyArray<AST.Annotations> 
   return [...minimum === undefined ? [] : [lower], ...maximum === undefined ? [] : [upper]]
 }
 
-const bound = (type: string, kind: string, values: Payload): AST.Annotations => {
+const bound = (type: string, kind: string, values: Payload): Tree.Annotations => {
   const texts = Object.values(values).map((value) =>
     value instanceof Date ? value.toJSON() : BigDecimal.isBigDecimal(value) ? BigDecimal.format(value) : String(value)
   )

@@ -1,9 +1,8 @@
 /**
- * Lowers a Schema of Effect 4 to the tree that the equivalent Schema has in Effect 3. Codecs and descriptions derive
- * from that tree in both editions, so both write the same bytes.
+ * Builds the tree of `SchemaTree.ts` from a Schema.
  *
- * Effect 4 has the checks and the links of an encoding on every node. Here each is a node of its own. A part that occurs
- * twice is one node, also when Effect 4 has copied it for an optional field: the layout of a recursive Schema depends
+ * Effect has the checks and the links of an encoding on every node. Here each is a node of its own. A part that occurs
+ * twice is one node, also when Effect has copied it for an optional field: the layout of a recursive Schema depends
  * on that.
  */
 import * as Function from "effect/Function"
@@ -23,27 +22,27 @@ import {
   unwrap,
   wholeOf
 } from "./origins.js"
-import * as AST from "./SchemaAST.js"
+import * as Tree from "./SchemaTree.js"
 
-const roots = new WeakMap<object, AST.AST>()
+const roots = new WeakMap<object, Tree.Node>()
 
-export const astOf = (schema: { readonly ast: Source.AST }): AST.AST => {
+export const astOf = (schema: { readonly ast: Source.AST }): Tree.Node => {
   const ast = roots.get(schema) ?? new Lowering().node(schema.ast, schema, true)
   roots.set(schema, ast)
   return ast
 }
 
 interface Memory {
-  node?: AST.AST
+  node?: Tree.Node
   readonly next: Map<unknown, Memory>
 }
 
 /** A node without the links that it covers, and the number of the checks that it covers. */
-type Covering = readonly [node: AST.AST, checks: number]
+type Covering = readonly [node: Tree.Node, checks: number]
 
 /** How a struct is built besides its own fields. */
 interface Shape {
-  /** The position of `_tag`, which Effect 3 puts after the fields of a tagged class. */
+  /** The position of `_tag`, which is stored after the fields of a tagged class. */
   readonly tagAt?: number | undefined
   /** The encoded names of the fields. */
   readonly names?: ReadonlyArray<PropertyKey> | undefined
@@ -52,12 +51,12 @@ interface Shape {
 class Lowering {
   private readonly memory: Memory = { next: new Map() }
 
-  constructor(private readonly standIns: ReadonlyMap<Source.AST, AST.AST> = new Map()) {}
+  constructor(private readonly standIns: ReadonlyMap<Source.AST, Tree.Node> = new Map()) {}
 
   /** `isEncoded` says that no transformation reads the encoded side of the node. */
-  node(ast: Source.AST, origin: Origin | undefined, isEncoded: boolean, shape: Shape = {}): AST.AST {
+  node(ast: Source.AST, origin: Origin | undefined, isEncoded: boolean, shape: Shape = {}): Tree.Node {
     const whole = isEncoded ? undefined : wholeOf(ast, origin)
-    if (whole !== undefined) return AST.typeAST(this.node(whole.ast, whole, true))
+    if (whole !== undefined) return Tree.typeAST(this.node(whole.ast, whole, true))
     const link = ast.encoding?.at(-1)
     const { brands, maker } = unwrap(origin, link)
     const [base, covered] = link === undefined
@@ -73,7 +72,7 @@ class Lowering {
     return node
   }
 
-  private once(keys: ReadonlyArray<unknown>, make: () => AST.AST): AST.AST {
+  private once(keys: ReadonlyArray<unknown>, make: () => Tree.Node): Tree.Node {
     let at = this.memory
     for (const key of keys) {
       if (!at.next.has(key)) at.next.set(key, { next: new Map() })
@@ -82,12 +81,12 @@ class Lowering {
     return at.node ??= make()
   }
 
-  private branded(node: AST.AST, brands: ReadonlyArray<Brand>): AST.AST {
+  private branded(node: Tree.Node, brands: ReadonlyArray<Brand>): Tree.Node {
     return brands.reduce(
       (ast, { name }) =>
         this.once(
           [ast, name],
-          () => AST.annotations(ast, { brands: [...Option.getOrElse(AST.getBrandAnnotation(ast), () => []), name] })
+          () => Tree.annotations(ast, { brands: [...Option.getOrElse(Tree.getBrandAnnotation(ast), () => []), name] })
         ),
       node
     )
@@ -131,12 +130,12 @@ class Lowering {
     return [this.renamed(node, ast, isKnown ? inner : undefined), count(inner)]
   }
 
-  /** Effect 4 puts the annotations of a transformation on its Type side, which `inner` is without them. */
-  private renamed(node: AST.AST, ast: Source.AST, inner: Source.AST | undefined): AST.AST {
+  /** Effect puts the annotations of a transformation on its Type side, which `inner` is without them. */
+  private renamed(node: Tree.Node, ast: Source.AST, inner: Source.AST | undefined): Tree.Node {
     const at = (inner ?? ast).checks?.length ?? 0
     const annotationsOf = (one: Source.AST) => (at === 0 ? one.annotations : one.checks?.[at - 1]?.annotations) ?? {}
-    const own: AST.Annotations = { ...annotationsOf(ast) }
-    const before: AST.Annotations = inner ? { ...annotationsOf(inner) } : ast._tag === "Declaration" ? own : {}
+    const own: Tree.Annotations = { ...annotationsOf(ast) }
+    const before: Tree.Annotations = inner ? { ...annotationsOf(inner) } : ast._tag === "Declaration" ? own : {}
     const added = Reflect.ownKeys(own).filter((key) => own[key] !== before[key])
     if (added.length === 0) return node
     return this.once(
@@ -151,7 +150,7 @@ class Lowering {
     maker: Origin | undefined,
     isEncoded: boolean,
     hasEncoding: boolean
-  ): AST.AST {
+  ): Tree.Node {
     return this.once([ast.typeParameters, ast.annotations, isEncoded, hasEncoding], () => {
       const [first] = struct._tag === "Objects" ? struct.propertySignatures : []
       const isTagged = first?.name === "_tag" && first.type.context?.constructorDefault !== undefined
@@ -160,19 +159,19 @@ class Lowering {
     })
   }
 
-  private body(ast: Source.AST, maker: Origin | undefined, isEncoded: boolean, shape: Shape): AST.AST {
+  private body(ast: Source.AST, maker: Origin | undefined, isEncoded: boolean, shape: Shape): Tree.Node {
     const lower: Lower = (part, origin, isLast = true) => this.node(part, origin, isEncoded && isLast)
-    const named = (content: ReadonlyArray<unknown>, make: () => AST.AST) =>
+    const named = (content: ReadonlyArray<unknown>, make: () => Tree.Node) =>
       this.once([...content, ast.annotations, isEncoded], () => annotated(make(), ast.annotations))
     switch (ast._tag) {
       case "Suspend":
-        return this.standIns.get(ast) ?? named([ast.thunk], () => new AST.Suspend(() => lower(ast.thunk(), undefined)))
+        return this.standIns.get(ast) ?? named([ast.thunk], () => new Tree.Suspend(() => lower(ast.thunk(), undefined)))
       case "Union": {
-        const make = () => AST.Union.make(ast.types.map((type, i) => lower(type, maker?.members?.[i])))
+        const make = () => Tree.Union.make(ast.types.map((type, i) => lower(type, maker?.members?.[i])))
         if (!Source.isOptional(ast) || ast.types.length !== 2 || ast.types[1]!._tag !== "Undefined") {
           return named([ast.types], make)
         }
-        // Effect 4 shares the union of `optional` between Schemas that differ in their brands
+        // Effect shares the union of `optional` between Schemas that differ in their brands
         const [type, absent] = ast.types as [Source.AST, Source.AST]
         return annotated(
           ["Undefined", "Never"].includes(type._tag) ? lower(absent, undefined) : make(),
@@ -182,12 +181,11 @@ class Lowering {
       case "Arrays":
         return named([ast.elements, ast.rest], () => {
           const elements = (maker?.schema ?? maker)?.elements
-          return new AST.TupleType(
+          return new Tree.TupleType(
             ast.elements.map((one, i) =>
-              new AST.OptionalType(lower(one, elements?.[i] ?? maker?.value), Source.isOptional(one))
+              new Tree.OptionalType(lower(one, elements?.[i] ?? maker?.value), Source.isOptional(one))
             ),
-            ast.rest.map((one, i) => new AST.Type(lower(one, maker?.rest?.[i] ?? maker?.value))),
-            true
+            ast.rest.map((one, i) => new Tree.Type(lower(one, maker?.rest?.[i] ?? maker?.value)))
           )
         })
       case "Objects":
@@ -218,7 +216,7 @@ const isClassLink = ({ annotations, typeParameters }: Source.Declaration, { tran
   (annotations!["~constructor"] as (all: ReadonlyArray<Source.AST>) => { readonly link: Source.Link })(typeParameters)
     .link.transformation === transformation
 
-const struct = (ast: Source.Objects, maker: Origin | undefined, { names, tagAt }: Shape, lower: Lower): AST.AST => {
+const struct = (ast: Source.Objects, maker: Origin | undefined, { names, tagAt }: Shape, lower: Lower): Tree.Node => {
   const origins = maker?.fields ?? maker?.schema?.fields
   const fields = ast.propertySignatures.map(({ name, type }, i) =>
     fieldOf(name, names?.[i] ?? name, type, origins === undefined ? maker?.value : origins[name], lower)
@@ -226,19 +224,19 @@ const struct = (ast: Source.Objects, maker: Origin | undefined, { names, tagAt }
   if (tagAt !== undefined) fields.splice(tagAt, 0, fields.shift()!)
   const entries = ast.indexSignatures.map(({ parameter, type }, i) => {
     const record = maker?.records?.[i] ?? maker
-    return new AST.IndexSignature(keyOf(parameter, lower(parameter, record?.key)), lower(type, record?.value), true)
+    return new Tree.IndexSignature(keyOf(parameter, lower(parameter, record?.key)), lower(type, record?.value))
   })
   return structOf(fields, entries)
 }
 
 /** The key of a record is a string, also where its Schema has a number. */
-const keyOf = (parameter: Source.AST, node: AST.AST): AST.AST => {
-  const type = AST.typeAST(node)
+const keyOf = (parameter: Source.AST, node: Tree.Node): Tree.Node => {
+  const type = Tree.typeAST(node)
   if (parameter._tag !== "Number" && parameter._tag !== "Union") return type
   const is = Schema.is(Schema.make<Schema.Codec<unknown>>(parameter))
   const filter = (key: unknown) =>
     is(key) || (String(Number(key)) === key && is(Number(key))) ? Option.none() : Option.some(key)
-  return new AST.Refinement(AST.keyword("String"), filter, { title: `the text of ${String(type)}` })
+  return new Tree.Refinement(Tree.keyword("String"), filter, { title: `the text of ${String(type)}` })
 }
 
 type Leaf = Exclude<Source.AST, { readonly _tag: "Suspend" | "Union" | "Arrays" | "Objects" | "Declaration" }>
@@ -252,22 +250,22 @@ const contentOf = (ast: Leaf): unknown =>
     ? ast.enums
     : "parts" in ast && ast.parts
 
-const leaf = (ast: Leaf): AST.AST => {
+const leaf = (ast: Leaf): Tree.Node => {
   switch (ast._tag) {
     case "Null":
-      return new AST.Literal(null)
+      return new Tree.Literal(null)
     case "Literal":
-      return new AST.Literal(ast.literal)
+      return new Tree.Literal(ast.literal)
     case "UniqueSymbol":
-      return new AST.UniqueSymbol(ast.symbol)
+      return new Tree.UniqueSymbol(ast.symbol)
     case "Enum":
-      return new AST.Enums(ast.enums)
+      return new Tree.Enums(ast.enums)
     case "TemplateLiteral":
-      return new AST.TemplateLiteral(templateOf(ast), Schema.is(Schema.make(new Source.TemplateLiteral(ast.parts))))
+      return new Tree.TemplateLiteral(templateOf(ast), Schema.is(Schema.make(new Source.TemplateLiteral(ast.parts))))
     case "ObjectKeyword":
-      return AST.keyword("Object")
+      return Tree.keyword("Object")
     default:
-      return AST.keyword(ast._tag)
+      return Tree.keyword(ast._tag)
   }
 }
 

@@ -1,6 +1,7 @@
 /**
- * The order in which the entries of a `HashMap` and a `HashSet` are stored: that of their iteration in Effect 3. It
- * follows the hashes of the keys, five bits at a time from the lowest. Effect 4 has other hashes.
+ * The order in which the entries of a `HashMap` and a `HashSet` are stored. Digests of states depend on it, so it
+ * does not follow Effect's hashes, which may change. It follows those below, five bits at a time from the lowest, which is
+ * how Effect 3 iterated.
  */
 import * as BigDecimal from "effect/BigDecimal"
 import * as Chunk from "effect/Chunk"
@@ -44,7 +45,7 @@ const hashOf = (key: unknown): number => {
     return DateTime.isZoned(key) ? combine(time, hashOf(key.zone)) : time
   }
   const isStruct = [Object.prototype, null].includes(Object.getPrototypeOf(key)) || Schema.isSchema(key.constructor)
-  const fields = isStruct ? Object.entries(key) : [] // other keys keep the order of Effect 4
+  const fields = isStruct ? Object.entries(key) : [] // other keys keep their order of iteration
   return small(fields.reduce((hash, [name, value]) => hash ^ combine(ofString(name), hashOf(value)), 12289))
 }
 

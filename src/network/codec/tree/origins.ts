@@ -1,5 +1,5 @@
 /**
- * What the tree of Effect 4 does not say: the brands of a Schema, which of its checks follow a transformation, and the
+ * What Effect's tree does not say: the brands of a Schema, which of its checks follow a transformation, and the
  * class that a class extends. The Schema objects still have these. They refine a description, and never decide a byte.
  * No Schema object is known for a part that is reached only through `suspend`.
  */

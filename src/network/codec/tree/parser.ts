@@ -1,19 +1,19 @@
 /**
- * Decodes and encodes values by the lowered tree. The parser of Effect 4 cannot do this, because the codec rewrites that
- * tree, and because the data types of Effect have the encodings of Effect 3 there.
+ * Decodes and encodes values by the lowered tree. Effect's parser cannot do this, because the codec rewrites that
+ * tree, and because the data types of Effect have their stored forms there.
  */
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
-import * as AST from "./SchemaAST.js"
+import * as Tree from "./SchemaTree.js"
 
 export const refusal: Result.Result<never, undefined> = Result.fail(undefined)
 
-export const decoderOf = (ast: AST.AST): AST.Parse => resultOf(decoding(ast))
+export const decoderOf = (ast: Tree.Node): Tree.Parse => resultOf(decoding(ast))
 
-export const encoderOf = (ast: AST.AST): AST.Parse => resultOf(encoding(ast))
+export const encoderOf = (ast: Tree.Node): Tree.Parse => resultOf(encoding(ast))
 
-export const guardOf = (ast: AST.AST): (value: unknown) => boolean => {
-  const parse = guarding(AST.typeAST(ast))
+export const guardOf = (ast: Tree.Node): (value: unknown) => boolean => {
+  const parse = guarding(Tree.typeAST(ast))
   return (value) => parse(value) !== invalid
 }
 
@@ -22,7 +22,7 @@ const invalid = Symbol("invalid")
 /** Returns the value, or `invalid`. */
 type Step = (input: unknown) => unknown
 
-const resultOf = (step: Step): AST.Parse => (input) => {
+const resultOf = (step: Step): Tree.Parse => (input) => {
   try {
     const output = step(input)
     return output === invalid ? refusal : Result.succeed(output)
@@ -35,17 +35,17 @@ const resultOf = (step: Step): AST.Parse => (input) => {
 /** A transformation has failed with a text. No other member of a union is tried, and the text becomes the issue. */
 class NoEncoding extends Error {}
 
-const stepOf = (parse: AST.Parse): Step => (input) => {
+const stepOf = (parse: Tree.Parse): Step => (input) => {
   const output = parse(input)
   if (Result.isSuccess(output)) return output.success
   if (typeof output.failure === "string") throw new NoEncoding(output.failure)
   return invalid
 }
 
-type Go = (ast: AST.AST) => Step
+type Go = (ast: Tree.Node) => Step
 
 const direction = (isDecoding: boolean): Go => {
-  const known = new WeakMap<AST.AST, Step>()
+  const known = new WeakMap<Tree.Node, Step>()
   const go: Go = (ast) => {
     const step = known.get(ast) ?? derive(ast, go, isDecoding)
     known.set(ast, step)
@@ -56,7 +56,7 @@ const direction = (isDecoding: boolean): Go => {
 
 const decoding = direction(true)
 const encoding = direction(false)
-/** As in Effect 3, only a guard requires that a value has each required field as its own. */
+/** Only a guard requires that a value has each required field as its own. */
 const guarding = direction(true)
 
 const when = (is: (input: unknown) => boolean): Step => (input) => is(input) ? input : invalid
@@ -66,7 +66,7 @@ const chain = (first: Step, second: Step): Step => (input) => {
   return output === invalid ? invalid : second(output)
 }
 
-const derive = (ast: AST.AST, go: Go, isDecoding: boolean): Step => {
+const derive = (ast: Tree.Node, go: Go, isDecoding: boolean): Step => {
   switch (ast._tag) {
     case "UnknownKeyword":
     case "AnyKeyword":
@@ -91,7 +91,7 @@ const derive = (ast: AST.AST, go: Go, isDecoding: boolean): Step => {
     case "Refinement":
       return isDecoding
         ? chain(go(ast.from), when((input) => Option.isNone(ast.filter(input))))
-        : chain(decoding(AST.typeAST(ast)), go(unrefined(ast)))
+        : chain(decoding(Tree.typeAST(ast)), go(unrefined(ast)))
     case "Declaration":
       return stepOf((isDecoding ? ast.decodeUnknown : ast.encodeUnknown)(...ast.typeParameters))
     case "Transformation": {
@@ -111,10 +111,10 @@ const derive = (ast: AST.AST, go: Go, isDecoding: boolean): Step => {
   }
 }
 
-const unrefined = (ast: AST.AST): AST.AST => ast._tag === "Refinement" ? unrefined(ast.from) : ast
+const unrefined = (ast: Tree.Node): Tree.Node => ast._tag === "Refinement" ? unrefined(ast.from) : ast
 
-const transforming = ({ transformation }: AST.Transformation, isDecoding: boolean): Step => {
-  if (AST.isFinalTransformation(transformation)) return stepOf(transformation[isDecoding ? "decode" : "encode"])
+const transforming = ({ transformation }: Tree.Transformation, isDecoding: boolean): Step => {
+  if (Tree.isFinalTransformation(transformation)) return stepOf(transformation[isDecoding ? "decode" : "encode"])
   const moves = transformation.propertySignatureTransformations.map(({ decode, encode, from, to }) =>
     isDecoding ? [from, to, decode] as const : [to, from, encode] as const
   )
@@ -138,7 +138,7 @@ const union = (members: ReadonlyArray<Step>): Step => (input) => {
   return invalid
 }
 
-const tuple = (ast: AST.TupleType, go: Go): Step => {
+const tuple = (ast: Tree.TupleType, go: Go): Step => {
   const elements = ast.elements.map(({ type }) => go(type))
   const [repeated, ...trailing] = ast.rest.map(({ type }) => go(type))
   const least = ast.elements.filter(({ isOptional }) => !isOptional).length + trailing.length
@@ -163,7 +163,7 @@ const put = (fields: Fields, name: PropertyKey, value: unknown): void => {
   else Object.defineProperty(fields, name, { value, enumerable: true, configurable: true, writable: true })
 }
 
-const struct = ({ indexSignatures, propertySignatures }: AST.TypeLiteral, go: Go): Step => {
+const struct = ({ indexSignatures, propertySignatures }: Tree.TypeLiteral, go: Go): Step => {
   if (propertySignatures.length + indexSignatures.length === 0) {
     return when((input) => input !== null && input !== undefined)
   }

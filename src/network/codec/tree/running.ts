@@ -1,4 +1,4 @@
-/** Runs the functions in a Schema of Effect 4 for the parser of the lowered tree. */
+/** Runs the functions in a Schema for the parser of the lowered tree. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -10,7 +10,7 @@ import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaParser from "effect/SchemaParser"
 import { decoderOf, encoderOf, refusal } from "./parser.js"
-import * as AST from "./SchemaAST.js"
+import * as Tree from "./SchemaTree.js"
 
 export type Getter = SchemaGetter.Getter<unknown, unknown, unknown>
 
@@ -24,7 +24,7 @@ export const optionally = (getter: Getter) => (input: Option.Option<unknown>): O
   return Exit.isSuccess(exit) ? exit.value : Option.none()
 }
 
-export const parseOf = (getter: Getter): AST.Parse => {
+export const parseOf = (getter: Getter): Tree.Parse => {
   if (getter._tag === "Passthrough") return Result.succeed
   if (getter._tag === "Transform") return (input) => Result.succeed(getter.transform(input))
   const get = optionally(getter)
@@ -35,16 +35,16 @@ export const parseOf = (getter: Getter): AST.Parse => {
 export const gettersOf = ({ transformation }: Source.Link): { readonly decode: Getter; readonly encode: Getter } =>
   transformation as { readonly decode: Getter; readonly encode: Getter }
 
-export const transformationOf = (link: Source.Link): AST.FinalTransformation =>
-  new AST.FinalTransformation(parseOf(gettersOf(link).decode), parseOf(gettersOf(link).encode))
+export const transformationOf = (link: Source.Link): Tree.FinalTransformation =>
+  new Tree.FinalTransformation(parseOf(gettersOf(link).decode), parseOf(gettersOf(link).encode))
 
-type Parsers = readonly [decode: AST.Declaration["decodeUnknown"], encode: AST.Declaration["encodeUnknown"]]
+type Parsers = readonly [decode: Tree.Declaration["decodeUnknown"], encode: Tree.Declaration["encodeUnknown"]]
 
 const known = new WeakMap<object, Parsers>()
 
 /** The parsers of a declaration. The codec compares them by their identity. */
 export const parsersOf = (ast: Source.Declaration): Parsers => {
-  const by = (parserOf: typeof decoderOf) => (...parameters: ReadonlyArray<AST.AST>): AST.Parse => {
+  const by = (parserOf: typeof decoderOf) => (...parameters: ReadonlyArray<Tree.Node>): Tree.Parse => {
     const own = new Source.Declaration(parameters.map((parameter) => declared(parserOf(parameter))), ast.run)
     const parse = SchemaParser.decodeUnknownEffect(Schema.make<Schema.Codec<unknown>>(own))
     return (input) => {
@@ -59,7 +59,7 @@ export const parsersOf = (ast: Source.Declaration): Parsers => {
   return parsers
 }
 
-const declared = (parse: AST.Parse): Source.AST =>
+const declared = (parse: Tree.Parse): Source.AST =>
   Schema.declareConstructor<unknown>()([], () => (input, ast) => {
     const output = parse(input)
     return Result.isSuccess(output) ? Exit.succeed(output.success) : Exit.fail(new SchemaIssue.InvalidType(ast))

@@ -36,7 +36,9 @@ const partsIn = ({ parts, shape }: Tree, value: unknown): ReadonlyArray<unknown>
       return isOrdered(shape.by, elementsOf(value)) ? [elementsOf(value)] : undefined
     case "option":
     case "either":
-      return Predicate.isObject(value) ? parts.map(() => value["value"] ?? value["right"] ?? value["left"]) : undefined
+      return Predicate.isObject(value)
+        ? parts.map(() => value["value"] ?? value["success"] ?? value["failure"])
+        : undefined
     case "map":
       return elementsOf(value)?.flat()
     case "struct":

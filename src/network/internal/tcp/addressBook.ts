@@ -13,8 +13,8 @@ const maxAddresses = 4
 
 /** An address of a peer, as nodes exchange and store it. */
 export const PeerAddress = Schema.Struct({
-  host: Schema.String.pipe(Schema.check(Schema.isPattern(/^[^\s\0]{1,255}$/))),
-  port: Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 1, maximum: 65_535 })))
+  host: Schema.String.check(Schema.isPattern(/^[^\s\0]{1,255}$/)),
+  port: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 65_535 }))
 })
 
 const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port

@@ -10,12 +10,12 @@ import { frame } from "./frame.js"
 import { type Established, startOf } from "./handshake.js"
 import { areTwins, settleMillis, Verdict, type Visit, Witness } from "./twinRules.js"
 
-const Description = Schema.String.pipe(Schema.check(Schema.isPattern(/^[ -~]{1,200}$/)))
+const Description = Schema.String.check(Schema.isPattern(/^[ -~]{1,200}$/))
 
 const Which = Schema.Literals(["you", "twin", "neither"])
 
 const Report = Schema.fromJsonString(Schema.Struct({
-  process: Schema.String.pipe(Schema.check(Schema.isPattern(/^[0-9a-f]{16}$/))),
+  process: Schema.String.check(Schema.isPattern(/^[0-9a-f]{16}$/)),
   reach: Which,
   incumbent: Which,
   you: Description,

@@ -12,7 +12,6 @@ import type { NodeId } from "../../../../core/NodeId.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import type { ProtocolNode } from "../../../../node/ProtocolNode.js"
-import * as OldEffect from "../../../../old/Effect.js"
 import type { Remembering } from "../../../../protocols/replication/Origin.js"
 import type { Administration, Answered } from "../../../../protocols/replication/Types.js"
 import { heldBy } from "../../../internal/heldLocks.js"
@@ -63,7 +62,7 @@ const administer = (
     isInFlight = true
     const verdict = ask(request, (reply) => resume(Effect.succeed(reply)))
     if (verdict !== "accepted") resume(Effect.succeed(verdict))
-  }).pipe(OldEffect.timeoutTo({ duration: attemptMillis, onSuccess: (answer) => answer, onTimeout: () => undefined }))
+  }).pipe(Effect.timeoutOrElse({ duration: attemptMillis, orElse: () => Effect.undefined }))
   const attempt = (number: number): Effect.Effect<void, AdministrationRefused | OutcomeUnknown | Unavailable> =>
     Effect.flatMap(once, (answer) => {
       isInFlight = false

@@ -4,13 +4,11 @@
  *
  * @internal
  */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Codec } from "../../../../network/Codec.js"
 import { Reader, Writer } from "../../../../network/Codec.js"
 import { copyOf } from "../../../../network/codec/slab.js"
-import * as OldStream from "../../../../old/Stream.js"
 import { join } from "../../../../protocols/replication/Images.js"
 import type { Operation } from "../../../../protocols/replication/Types.js"
 import type { Entry as Written } from "../../../../protocols/shared-log/Types.js"
@@ -141,8 +139,7 @@ export class Entries<S, C, R> {
 
   /** The image, with its layout if that differs from the layout of this node. */
   load<E>({ pieces, position }: Snapshot<E>) {
-    return Effect.flatMap(OldStream.runCollect(pieces), (all) => {
-      const [head, ...rest] = Chunk.toReadonlyArray(all)
+    return Effect.flatMap(Stream.runCollect(pieces), ([head, ...rest]) => {
       const schemas = this.read(position, () => schemasIn(new Reader(head ?? new Uint8Array(0))))
       const data = join(rest, rest.reduce((size, { length }) => size + length, 0))
       return Effect.map(

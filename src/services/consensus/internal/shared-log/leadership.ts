@@ -6,7 +6,6 @@
 import * as Effect from "effect/Effect"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
-import { interrupt } from "../../../../fibers/resumption.js"
 import { CurrentProblems } from "../../../../node/internal/Problems.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { Log } from "./types.js"
@@ -26,13 +25,7 @@ export const keepCampaigning = (log: Log, node: string, leads: (term: number) =>
       leads(term)
       return Effect.map(lost, () => leads(0))
     }))
-    // Effect 3 forgets an interruption that arrives during a later finalizer of a scope, and this loop would then never end
-    const apart = Effect.acquireUseRelease(
-      Microtask.forkChild(Effect.interruptible(lead)),
-      (fiber) => Effect.flatten(Microtask.awaitFiber(fiber)),
-      (fiber) => Effect.suspend(() => (interrupt(fiber), Microtask.awaitFiber(fiber)))
-    )
-    return Microtask.forever(Effect.catch(apart, ({ message }) => {
+    return Microtask.forever(Effect.catch(Effect.interruptible(lead), ({ message }) => {
       const problem = `${node} cannot take the lease of the log ${log.name}, and keeps trying: ${message}`
       const report = message === reported ? Effect.void : ObservedLog.warning(problem)
       problems.set("lease", problem)

@@ -8,7 +8,6 @@
  *
  * @internal
  */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
@@ -17,7 +16,6 @@ import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import type { PeerSpeech } from "../../../../network/Network.js"
-import * as OldStream from "../../../../old/Stream.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { LogCompacted, LogError } from "../../SharedLogError.js"
 import type { Greeting, Note } from "./notes.js"
@@ -183,8 +181,8 @@ class Peers {
     Effect.flatMap(this.log.snapshot.load, (found) => {
       if (Option.isNone(found)) return Effect.void
       const { pieces, position } = found.value
-      return Effect.map(OldStream.runCollect(pieces), (all) => {
-        for (const piece of Chunk.toReadonlyArray(all)) this.heard(decodeNote(piece))
+      return Effect.map(Stream.runCollect(pieces), (all) => {
+        for (const piece of all) this.heard(decodeNote(piece))
         this.through = Math.max(this.through, position)
       })
     })

@@ -6,13 +6,11 @@
  *
  * @internal
  */
-import * as Chunk from "effect/Chunk"
+import { isArrayNonEmpty, type NonEmptyReadonlyArray } from "effect/Array"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Microtask from "../../../../../fibers/Microtask.js"
-import * as OldStream from "../../../../../old/Stream.js"
 import type { Applied } from "../../../ReplicatedStateMachine.js"
 import { Compacted, Unavailable } from "../../../ReplicatedStateMachine.js"
 
@@ -124,10 +122,10 @@ export const streamOf = <C, R>(open: () => Cursor<C, R>): Stream.Stream<Applied<
   Stream.unwrap(Effect.map(scopedCursor(open), commandsOf))
 
 const commandsOf = <C, R>(cursor: Cursor<C, R>): Stream.Stream<Applied<C, R>, Compacted | Unavailable> => {
-  const pull: Effect.Effect<Chunk.Chunk<Applied<C, R>>, Option.Option<Compacted | Unavailable>> = Effect.suspend(() => {
+  const pull: Effect.Effect<NonEmptyReadonlyArray<Applied<C, R>>, Compacted | Unavailable> = Effect.suspend(() => {
     const taken = cursor.take()
-    if (!Array.isArray(taken)) return Effect.fail(Option.some(taken))
-    return taken.length > 0 ? Effect.succeed(Chunk.fromArrayUnsafe(taken)) : Effect.andThen(cursor.ready, pull)
+    if (!Array.isArray(taken)) return Effect.fail(taken)
+    return isArrayNonEmpty(taken) ? Effect.succeed(taken) : Effect.andThen(cursor.ready, pull)
   })
-  return OldStream.repeatEffectChunkOption(pull)
+  return Stream.fromPull(Effect.succeed(pull))
 }

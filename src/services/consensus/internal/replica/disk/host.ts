@@ -12,7 +12,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
@@ -20,7 +19,6 @@ import type { NodeId } from "../../../../../core/NodeId.js"
 import { PageLost } from "../../../../../core/Pages.js"
 import * as Microtask from "../../../../../fibers/Microtask.js"
 import { type Codec, Reader, Writer } from "../../../../../network/Codec.js"
-import * as OldEffect from "../../../../../old/Effect.js"
 import { statesName } from "../../../../../storage/internal/FileStorage.js"
 import { codeOf } from "../../../../../storage/internal/FileSystem.js"
 import type { Journal } from "../../../../../storage/Storage.js"
@@ -468,7 +466,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
 
 /** Reads from a state. Damage becomes an error. */
 const undamaged = <A>(read: () => A): Effect.Effect<A, StorageCorrupt> =>
-  OldEffect.catchSomeDefect(
+  Effect.catchDefect(
     Effect.sync(read),
-    (defect) => defect instanceof StorageCorrupt ? Option.some(Effect.fail(defect)) : Option.none()
+    (defect) => defect instanceof StorageCorrupt ? Effect.fail(defect) : Effect.die(defect)
   )

@@ -4,16 +4,16 @@
  *
  * @internal
  */
-import type * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
+import * as Effect from "effect/Effect"
 import { PageLost } from "../../../../../core/Pages.js"
-import * as OldEffect from "../../../../../old/Effect.js"
+import { defectsOf } from "../../../../../fibers/Causes.js"
 import { StorageCorrupt } from "../../../../../storage/StorageError.js"
 
 /** Repeats work that begins with a read. `forget` drops what it has kept of earlier states. */
 export const rereading = <A, E>(work: Effect.Effect<A, E>, forget = () => {}, times = 2): Effect.Effect<A, E> =>
-  times === 0 ? work : OldEffect.catchSomeDefect(work, (defect) => {
-    if (!(defect instanceof PageLost || defect instanceof StorageCorrupt)) return Option.none()
+  times === 0 ? work : Effect.catchCause(work, (cause) => {
+    const [defect] = defectsOf(cause)
+    if (!(defect instanceof PageLost || defect instanceof StorageCorrupt)) return Effect.failCause(cause)
     forget()
-    return Option.some(rereading(work, forget, times - 1))
+    return rereading(work, forget, times - 1)
   })

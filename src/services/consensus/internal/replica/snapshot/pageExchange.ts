@@ -25,7 +25,6 @@ import { Buffer } from "node:buffer"
 import type { NodeId } from "../../../../../core/NodeId.js"
 import { type Page, PageLost, type PageName, type PageReader } from "../../../../../core/Pages.js"
 import * as Microtask from "../../../../../fibers/Microtask.js"
-import * as OldEffect from "../../../../../old/Effect.js"
 import { contentOf, nameBytes, pageOf, sizeOf } from "../../../../../storage/internal/PageFormat.js"
 import type { Pages, PagesError } from "../../../../../storage/Pages.js"
 import type { CatchUp } from "../../../ReplicaStatus.js"
@@ -199,7 +198,7 @@ export class PageExchange {
     return yield* Queue.take(loaded).pipe(
       Effect.flatMap(([from, wanted]) => Effect.sync(() => this.port.send(from, this.answerTo(wanted)))),
       Effect.andThen(Effect.sleep(1)),
-      OldEffect.timeoutTo({ duration: leaseMillis, onSuccess: () => {}, onTimeout: () => this.expire() }),
+      Effect.timeoutOrElse({ duration: leaseMillis, orElse: () => Effect.sync(() => this.expire()) }),
       Microtask.forever
     )
   })
@@ -341,11 +340,7 @@ export class PageExchange {
       this.patience.noteRequest(id, to)
       this.port.send(to, request(id))
     }).pipe(
-      OldEffect.timeoutTo({
-        duration: this.patience.of(to),
-        onSuccess: (sent): PagesSent | PartSent | undefined => sent,
-        onTimeout: () => undefined
-      }),
+      Effect.timeoutOrElse({ duration: this.patience.of(to), orElse: () => Effect.undefined }),
       Effect.ensuring(Effect.sync(() => void this.answers.delete(id)))
     )
   }

@@ -21,7 +21,6 @@
 import { CodecError } from "../../../../../network/Codec.js"
 import { weightOf } from "../../../../../network/codec/conformance/keyLosses.js"
 import type { ClassEdit } from "../../../../../network/codec/translation/classChecks.js"
-import { edition } from "../../../../../network/codec/tree/Schemas.js"
 import { acceptance, acceptedTokens } from "../../../../../node/internal/identity/policy.js"
 import { NodeHalted } from "../../../../../node/NodeError.js"
 import type { OtherConstructors } from "../batch.js"
@@ -103,7 +102,7 @@ export class ClassGuard {
 
   /** The stamp for the next batch. `declared` are the releases of the members, and `hasUnmet` is true if one has not connected. */
   stamp(declared: () => ReadonlyArray<string>, hasUnmet: () => boolean): number {
-    if (this.tokens.length === 0 && edition !== 4) return 0
+    if (this.tokens.length === 0) return 0
     const others = [...declared(), ...hasUnmet() ? this.port.texts() : []]
     return others.some((text) => this.differsFrom(text) && this.admits(text)) ? forAll : 0
   }
@@ -144,7 +143,7 @@ export class ClassGuard {
   }
 
   private isAccepted(edits: ReadonlyArray<ClassEdit>): boolean {
-    return edits.every(({ kind }) => kind === "date" && edition === 4) ||
+    return edits.every(({ kind }) => kind === "date") ||
       this.tokens.includes(tokenOf(this.port.machine, edits))
   }
 

@@ -13,7 +13,6 @@ import { PageLost } from "../../../../../core/Pages.js"
 import { clampedMillis } from "../../../../../fibers/clamping.js"
 import * as Microtask from "../../../../../fibers/Microtask.js"
 import { encodeSync, Reader } from "../../../../../network/Codec.js"
-import * as OldExit from "../../../../../old/Exit.js"
 import {
   type ProposeOptions,
   type ReadLevel,
@@ -187,7 +186,12 @@ const converting = <S, C, R>(
     ...replica,
     read: (f, options) => Effect.flatten(replica.read(reading(f), options)),
     unsafeRead: (f, onDone, level, timeoutMillis) =>
-      replica.unsafeRead(reading(f), (outcome) => onDone(OldExit.flatten(outcome)), level, timeoutMillis)
+      replica.unsafeRead(
+        reading(f),
+        (outcome) => onDone(Exit.isSuccess(outcome) ? outcome.value : Exit.failCause(outcome.cause)),
+        level,
+        timeoutMillis
+      )
   }
 }
 

@@ -3,22 +3,15 @@
  *
  * @internal
  */
-import { Buffer } from "node:buffer"
 import { type Codec, CodecError, Reader } from "../../../../../network/Codec.js"
-import { bytesOf } from "../../../../../network/codec/bytes.js"
 import { survey } from "../../../../../network/codec/conformance/conformance.js"
-import { hasRecordInClass } from "../../../../../network/codec/translation/classChecks.js"
-import { editedSideOf } from "../../../../../network/codec/translation/declared.js"
 import { isUnsafe } from "../../../../../network/codec/translation/differences.js"
-import { edition } from "../../../../../network/codec/tree/Schemas.js"
 import { isDescribed } from "../../../../../network/SchemaChange.js"
 import { gainsClass } from "./classEdits.js"
 import { findingsBetween } from "./edits.js"
 
-const protoKey = Buffer.from(bytesOf((writer) => writer.string("__proto__")))
-
 /**
- * Throws `CodecError` if the constructor of a new class might refuse or drop a part of a state. A signed state is never translated, so
+ * Throws `CodecError` if the constructor of a new class might refuse a part of a state. A signed state is never translated, so
  * it is checked against a narrower filter too. `stored` returns the bytes of the state, and their reader. A value that breaks a filter
  * elsewhere is refused as well, which is rare and loses nothing.
  */
@@ -46,9 +39,5 @@ export const assertFits = <S>(
     let place: string | undefined
     survey(codec, state, (_, where) => void (place ??= where()))
     refuse(`${place ?? "the state"} has a value that breaks its filter, so a constructor would throw for it`)
-  }
-  const mayDropKey = hasNewClass && edition === 3 && hasRecordInClass(editedSideOf(codec).node)
-  if (mayDropKey && Buffer.from(bytes).includes(protoKey)) {
-    refuse("the state has the string `__proto__`, and the constructors of Effect 3 drop a key of that name")
   }
 }

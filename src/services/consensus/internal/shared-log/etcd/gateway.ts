@@ -5,17 +5,17 @@
  * @internal
  */
 import { Agent, type Dispatcher } from "@effect/platform-node/Undici"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as HttpBody from "effect/http/HttpBody"
-import type * as HttpClient from "effect/http/HttpClient"
+import * as HttpClient from "effect/http/HttpClient"
 import * as HttpClientRequest from "effect/http/HttpClientRequest"
 import * as Predicate from "effect/Predicate"
+import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
-import * as OldHttpClient from "../../../../../old/platform/HttpClient.js"
-import * as OldStream from "../../../../../old/Stream.js"
 import { base64, type Method } from "./messages.js"
 import type { Tls } from "./options.js"
 import type { Answer, DirectTransport, Request, Start, Transport } from "./transport.js"
@@ -68,7 +68,10 @@ const answersOf = <E>(pieces: Stream.Stream<Uint8Array, E>): Stream.Stream<Answe
   Stream.map(Stream.splitLines(Stream.decodeText(pieces)), (line) => answerOf("watch", 200, line))
 
 export const overClient = (client: HttpClient.HttpClient): Transport => {
-  const http = client.pipe(OldHttpClient.withTracerDisabledWhen(() => true), OldHttpClient.withTracerPropagation(false))
+  const http = client.pipe(
+    HttpClient.transformResponse(Effect.provideService(HttpClient.TracerDisabledWhen, () => true)),
+    HttpClient.transformResponse(Effect.provideService(HttpClient.TracerPropagationEnabled, false))
+  )
   const execute = (request: Request) => {
     const { body, method, url } = httpOf(request)
     return http.execute(
@@ -174,11 +177,13 @@ export const overUndici = (tls: Tls | undefined): Effect.Effect<DirectTransport,
       return () => abort(new Late())
     }
     return direct(start, (request) =>
-      answersOf(OldStream.async<Uint8Array, Error>((emit) => {
-        const abort = open(request, {
-          onData: (piece) => void emit.single(piece),
-          onEnd: (error) => void (error === undefined ? emit.end() : emit.fail(error))
-        })
-        return Effect.sync(() => abort(new Late()))
+      answersOf(Stream.callback<Uint8Array, Error>((pieces) => {
+        const watch = Effect.sync(() =>
+          open(request, {
+            onData: (piece) => void Queue.offerUnsafe(pieces, piece),
+            onEnd: (error) => void Queue.failCauseUnsafe(pieces, Cause.fail(error ?? Cause.Done()))
+          })
+        )
+        return Effect.acquireRelease(watch, (abort) => Effect.sync(() => abort(new Late())))
       })))
   })

@@ -11,9 +11,9 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
-import type * as Stream from "effect/Stream"
-import * as OldStream from "../../../../../old/Stream.js"
+import * as Stream from "effect/Stream"
 import { Connection, loadLibrary } from "./connection.js"
 import type { Tls } from "./options.js"
 import type { Answer, DirectTransport, Request, Start } from "./transport.js"
@@ -138,15 +138,15 @@ const within = (promise: Promise<void>, millis: number): Promise<void> =>
   })
 
 const watch = (connection: Connection, request: Request): Stream.Stream<Answer, unknown> =>
-  OldStream.async<Answer, unknown>((emit) =>
-    Effect.sync(
-      connection.call(request, (exit) =>
-        void Exit.match(exit, {
-          onSuccess: (answer) => emit.single(answer),
-          onFailure: (cause) => emit.fail(Cause.squash(cause))
-        }))
+  Stream.callback<Answer, unknown>((answers) => {
+    const call = Effect.sync(() =>
+      connection.call(request, (exit) => {
+        if (Exit.isSuccess(exit)) Queue.offerUnsafe(answers, exit.value)
+        else Queue.failCauseUnsafe(answers, Cause.fail(Cause.squash(exit.cause)))
+      })
     )
-  )
+    return Effect.acquireRelease(call, (cancel) => Effect.sync(cancel))
+  })
 
 /** Returns `gateway` itself if the packages for gRPC are not installed. */
 export const overGrpc = (

@@ -5,7 +5,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Microtask from "../../../../../../fibers/Microtask.js"
-import * as OldEffect from "../../../../../../old/Effect.js"
 import { codeOf } from "../../../../../../storage/internal/FileSystem.js"
 import { isNoRoom } from "../../../../../../storage/internal/noRoom.js"
 import { StorageFailed } from "../../../../../../storage/StorageError.js"
@@ -71,10 +70,9 @@ const explained = (device: Device, file: string, reason: unknown): Effect.Effect
 const reasonOf = (error: unknown): Effect.Effect<unknown> => {
   if (!(error instanceof Error && "commitError" in error)) return Effect.succeed(error)
   const reason = Promise.resolve(error.commitError).catch((reason: unknown) => reason)
-  return OldEffect.timeoutTo(Effect.promise(() => reason), {
+  return Effect.timeoutOrElse(Effect.promise(() => reason), {
     duration: lookMillis,
-    onSuccess: (reason) => reason,
-    onTimeout: () => error
+    orElse: () => Effect.succeed(error)
   })
 }
 

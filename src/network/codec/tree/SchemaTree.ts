@@ -1,6 +1,19 @@
 /**
- * The tree from which codecs and descriptions are derived. It has the node kinds of Effect 3, and prints a node as
- * Effect 3 does, because descriptions contain that text. `../schema/lowering.ts` builds it from a Schema of Effect 4.
+ * Synod's own tree of a Schema, from which all codecs and descriptions are derived. `lowering.ts` builds it from Effect's
+ * `SchemaAST`. Bytes and descriptions are stored for years, and Effect may change its tree in a minor release. Such a change then
+ * reaches only this folder.
+ *
+ * | in Effect's tree | here |
+ * |---|---|
+ * | a check of a node | a `Refinement` around the node |
+ * | a link of an encoding | a `Transformation`, with the encoded side in `from` and the Type side in `to` |
+ * | a field with a default, or with another encoded name | a `Transformation` of the whole struct (`fields.ts`) |
+ * | `Objects`, `Arrays` | `TypeLiteral`, `TupleType` |
+ * | a data type, such as `HashMap` | a `Transformation` from its stored form (`dataTypes.ts`) to the bare `Declaration` |
+ * | a class | a `Transformation` from its fields to a `Declaration`. Both have the fields in the annotation `surrogate` |
+ *
+ * Stored descriptions contain the texts and the identifiers of nodes, so none of them may change. They come from Effect 3, which
+ * wrote the first stores. That explains names such as `effect/Either` for `Result`, and `DateFromSelf` for a bare `Date`.
  */
 import * as Option from "effect/Option"
 import type * as Result from "effect/Result"
@@ -9,13 +22,10 @@ export type Annotations = Readonly<Record<PropertyKey, unknown>>
 
 export type LiteralValue = string | number | boolean | bigint | null
 
-export type Parse = (
-  input: unknown,
-  options?: ParseOptions,
-  ...unused: ReadonlyArray<unknown>
-) => Result.Result<unknown, unknown>
+/** A failure that is a text says why a value has no encoding, or cannot be read. */
+export type Parse = (input: unknown) => Result.Result<unknown, unknown>
 
-export type AST =
+export type Node =
   | { [Tag in KeywordTag]: Keyword<Tag> }[KeywordTag]
   | Literal
   | UniqueSymbol
@@ -29,7 +39,7 @@ export type AST =
   | Declaration
   | Transformation
 
-abstract class Node {
+abstract class Annotated {
   constructor(readonly annotations: Annotations = {}) {}
 
   toString(): string {
@@ -39,9 +49,10 @@ abstract class Node {
   protected abstract format(): string
 }
 
-const expected = (ast: Node): string | undefined => ast.annotations["identifier"] as string | undefined ?? titleOf(ast)
+const expected = (ast: Annotated): string | undefined =>
+  ast.annotations["identifier"] as string | undefined ?? titleOf(ast)
 
-const titleOf = ({ annotations: { autoTitle, brands, description, title } }: Node): string | undefined => {
+const titleOf = ({ annotations: { autoTitle, brands, description, title } }: Annotated): string | undefined => {
   const text = title ?? description ?? autoTitle
   const suffixes = (brands as ReadonlyArray<string> | undefined ?? []).map((brand) => ` & Brand<${literal(brand)}>`)
   return typeof text === "string" ? text + suffixes.join("") : undefined
@@ -65,7 +76,7 @@ export type KeywordName =
 
 type KeywordTag = `${KeywordName}Keyword`
 
-class Keyword<Tag extends KeywordTag> extends Node {
+class Keyword<Tag extends KeywordTag> extends Annotated {
   constructor(readonly _tag: Tag, title: string) {
     super({ title })
   }
@@ -75,11 +86,11 @@ class Keyword<Tag extends KeywordTag> extends Node {
   }
 }
 
-export const keyword = (name: KeywordName): AST => new Keyword(`${name}Keyword`, name.toLowerCase()) as AST
+export const keyword = (name: KeywordName): Node => new Keyword(`${name}Keyword`, name.toLowerCase()) as Node
 
-export const unknownKeyword: AST = keyword("Unknown")
+export const unknownKeyword: Node = keyword("Unknown")
 
-export class Literal extends Node {
+export class Literal extends Annotated {
   readonly _tag = "Literal"
 
   constructor(readonly literal: LiteralValue) {
@@ -91,7 +102,7 @@ export class Literal extends Node {
   }
 }
 
-export class UniqueSymbol extends Node {
+export class UniqueSymbol extends Annotated {
   readonly _tag = "UniqueSymbol"
 
   constructor(readonly symbol: symbol) {
@@ -103,7 +114,7 @@ export class UniqueSymbol extends Node {
   }
 }
 
-export class Enums extends Node {
+export class Enums extends Annotated {
   readonly _tag = "Enums"
 
   constructor(readonly enums: ReadonlyArray<readonly [string, string | number]>) {
@@ -115,7 +126,7 @@ export class Enums extends Node {
   }
 }
 
-export class TemplateLiteral extends Node {
+export class TemplateLiteral extends Annotated {
   readonly _tag = "TemplateLiteral"
 
   constructor(readonly text: string, readonly is: (value: unknown) => boolean) {
@@ -128,22 +139,21 @@ export class TemplateLiteral extends Node {
 }
 
 export class Type {
-  constructor(readonly type: AST, readonly annotations: Annotations = {}) {}
+  constructor(readonly type: Node) {}
 }
 
 export class OptionalType extends Type {
-  constructor(type: AST, readonly isOptional: boolean, annotations?: Annotations) {
-    super(type, annotations)
+  constructor(type: Node, readonly isOptional: boolean) {
+    super(type)
   }
 }
 
-export class TupleType extends Node {
+export class TupleType extends Annotated {
   readonly _tag = "TupleType"
 
   constructor(
     readonly elements: ReadonlyArray<OptionalType>,
     readonly rest: ReadonlyArray<Type>,
-    readonly isReadonly: boolean,
     annotations?: Annotations
   ) {
     super(annotations)
@@ -159,22 +169,16 @@ export class TupleType extends Node {
 }
 
 export class PropertySignature extends OptionalType {
-  constructor(
-    readonly name: PropertyKey,
-    type: AST,
-    isOptional: boolean,
-    readonly isReadonly: boolean,
-    annotations?: Annotations
-  ) {
-    super(type, isOptional, annotations)
+  constructor(readonly name: PropertyKey, type: Node, isOptional: boolean, readonly isReadonly: boolean) {
+    super(type, isOptional)
   }
 }
 
 export class IndexSignature {
-  constructor(readonly parameter: AST, readonly type: AST, readonly isReadonly: boolean) {}
+  constructor(readonly parameter: Node, readonly type: Node) {}
 }
 
-export class TypeLiteral extends Node {
+export class TypeLiteral extends Annotated {
   readonly _tag = "TypeLiteral"
 
   constructor(
@@ -196,14 +200,14 @@ export class TypeLiteral extends Node {
   }
 }
 
-export class Union extends Node {
+export class Union extends Annotated {
   readonly _tag = "Union"
 
-  static make(types: ReadonlyArray<AST>, annotations?: Annotations): AST {
+  static make(types: ReadonlyArray<Node>, annotations?: Annotations): Node {
     return types.length > 1 ? new Union(types, annotations) : types[0] ?? keyword("Never")
   }
 
-  private constructor(readonly types: ReadonlyArray<AST>, annotations?: Annotations) {
+  private constructor(readonly types: ReadonlyArray<Node>, annotations?: Annotations) {
     super(annotations)
   }
 
@@ -215,20 +219,20 @@ export class Union extends Node {
 let isBuilding = false
 
 /** Prints a node while a tree is built. A suspended part is not followed, because it may be the unfinished one. */
-export const nameWhileBuilding = (ast: AST): string => {
+export const nameWhileBuilding = (ast: Node): string => {
   isBuilding = true
   const name = String(ast)
   isBuilding = false
   return name
 }
 
-export class Suspend extends Node {
+export class Suspend extends Annotated {
   readonly _tag = "Suspend"
-  readonly f: () => AST
+  readonly f: () => Node
 
-  constructor(f: () => AST, annotations?: Annotations) {
+  constructor(f: () => Node, annotations?: Annotations) {
     super(annotations)
-    let content: AST | undefined
+    let content: Node | undefined
     this.f = () => content ??= f()
   }
 
@@ -237,12 +241,13 @@ export class Suspend extends Node {
   }
 }
 
-export class Refinement extends Node {
+export class Refinement extends Annotated {
   readonly _tag = "Refinement"
 
   constructor(
-    readonly from: AST,
-    readonly filter: (value: unknown, ...unused: ReadonlyArray<unknown>) => Option.Option<unknown>,
+    readonly from: Node,
+    /** Returns `Some` for a value that it refuses. */
+    readonly filter: (value: unknown) => Option.Option<unknown>,
     annotations?: Annotations
   ) {
     super(annotations)
@@ -259,13 +264,13 @@ export class Refinement extends Node {
   }
 }
 
-export class Declaration extends Node {
+export class Declaration extends Annotated {
   readonly _tag = "Declaration"
 
   constructor(
-    readonly typeParameters: ReadonlyArray<AST>,
-    readonly decodeUnknown: (...typeParameters: ReadonlyArray<AST>) => Parse,
-    readonly encodeUnknown: (...typeParameters: ReadonlyArray<AST>) => Parse,
+    readonly typeParameters: ReadonlyArray<Node>,
+    readonly decodeUnknown: (...typeParameters: ReadonlyArray<Node>) => Parse,
+    readonly encodeUnknown: (...typeParameters: ReadonlyArray<Node>) => Parse,
     annotations?: Annotations
   ) {
     super(annotations)
@@ -295,12 +300,12 @@ export interface TypeLiteralTransformation {
   readonly propertySignatureTransformations: ReadonlyArray<PropertySignatureTransformation>
 }
 
-export class Transformation extends Node {
+export class Transformation extends Annotated {
   readonly _tag = "Transformation"
 
   constructor(
-    readonly from: AST,
-    readonly to: AST,
+    readonly from: Node,
+    readonly to: Node,
     readonly transformation: FinalTransformation | TypeLiteralTransformation,
     annotations?: Annotations
   ) {
@@ -315,32 +320,27 @@ export class Transformation extends Node {
 export const isFinalTransformation = (kind: Transformation["transformation"]): kind is FinalTransformation =>
   kind._tag === "FinalTransformation"
 
-export type ParseOptions = object
-
-export const defaultParseOption: ParseOptions = {}
-
 export const TypeConstructorAnnotationId = "typeConstructor"
 
-const annotation = <A>(key: string) => (ast: AST): Option.Option<A> =>
+const annotation = <A>(key: string) => (ast: Node): Option.Option<A> =>
   Option.fromUndefinedOr(ast.annotations[key] as A | undefined) // the lowering sets these keys
 
 export const getBrandAnnotation = annotation<ReadonlyArray<string>>("brands")
 export const getIdentifierAnnotation = annotation<string>("identifier")
 export const getJSONSchemaAnnotation = annotation<object>("jsonSchema")
-export const getParseOptionsAnnotation = annotation<object>("parseOptions")
 export const getSchemaIdAnnotation = annotation<unknown>("schemaId")
-export const getSurrogateAnnotation = annotation<AST>("surrogate")
+export const getSurrogateAnnotation = annotation<Node>("surrogate")
 
 /** A copy with further annotations. It loses its identifier, unless it gets a new one. */
-export const annotations = (ast: AST, overrides: Annotations): AST => {
+export const annotations = (ast: Node, overrides: Annotations): Node => {
   const surrogate = Option.map(getSurrogateAnnotation(ast), (fields) => ({ surrogate: annotations(fields, overrides) }))
-  return Object.assign(Object.create(Object.getPrototypeOf(ast)) as AST, ast, {
+  return Object.assign(Object.create(Object.getPrototypeOf(ast)) as Node, ast, {
     annotations: { ...ast.annotations, identifier: undefined, ...overrides, ...Option.getOrUndefined(surrogate) }
   })
 }
 
 /** The Type side. A part without transformations is returned as it is. */
-export const typeAST = (ast: AST): AST => {
+export const typeAST = (ast: Node): Node => {
   switch (ast._tag) {
     case "Declaration": {
       const parameters = typesOf(ast.typeParameters, (one) => one, (type) => type)
@@ -353,7 +353,7 @@ export const typeAST = (ast: AST): AST => {
       const rest = typesOf(ast.rest, partOf, (type) => new Type(type))
       return elements === ast.elements && rest === ast.rest
         ? ast
-        : new TupleType(elements, rest, ast.isReadonly, ast.annotations)
+        : new TupleType(elements, rest, ast.annotations)
     }
     case "TypeLiteral": {
       const fields = typesOf(
@@ -364,7 +364,7 @@ export const typeAST = (ast: AST): AST => {
       const entries = typesOf(
         ast.indexSignatures,
         partOf,
-        (type, { parameter }) => new IndexSignature(parameter, type, true)
+        (type, { parameter }) => new IndexSignature(parameter, type)
       )
       return fields === ast.propertySignatures && entries === ast.indexSignatures
         ? ast
@@ -387,9 +387,9 @@ export const typeAST = (ast: AST): AST => {
   }
 }
 
-const partOf = ({ type }: { readonly type: AST }): AST => type
+const partOf = ({ type }: { readonly type: Node }): Node => type
 
-const typesOf = <A>(all: ReadonlyArray<A>, get: (one: A) => AST, put: (type: AST, one: A) => A): ReadonlyArray<A> => {
+const typesOf = <A>(all: ReadonlyArray<A>, get: (one: A) => Node, put: (type: Node, one: A) => A): ReadonlyArray<A> => {
   const changed = all.map((one) => {
     const type = typeAST(get(one))
     return type === get(one) ? one : put(type, one)
