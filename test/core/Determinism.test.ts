@@ -59,13 +59,13 @@ describe("Choice", () => {
 })
 
 describe("Gate", () => {
-  it("releases effects in order, exactly when the frames before them are durable", () => {
+  it("releases effects in order, exactly when the frames before them are durable", async () => {
     const command = FastCheck.oneof(
       FastCheck.constant("write" as const),
       FastCheck.constant("hold" as const),
       FastCheck.nat(30)
     )
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(command, { maxLength: 200 }), (commands) => {
         const gate = new Gate<number>()
         const left: Array<number> = []

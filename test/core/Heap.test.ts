@@ -11,9 +11,9 @@ interface Timed {
 const before = (a: Timed, b: Timed): boolean => a.time < b.time || (a.time === b.time && a.sequence < b.sequence)
 
 describe("Heap", () => {
-  it("pops in sorted order, with equal times in the order of insertion", () => {
+  it("pops in sorted order, with equal times in the order of insertion", async () => {
     const command = FastCheck.oneof(FastCheck.constant("pop" as const), FastCheck.nat(5), FastCheck.nat(5))
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(command, { maxLength: 300 }), (commands) => {
         const heap = new Heap(before)
         let model: Array<Timed> = []

@@ -52,8 +52,8 @@ describe("Log", () => {
     }
   })
 
-  it("every version equals an array, and later versions do not change it", () => {
-    FastCheck.assert(
+  it("every version equals an array, and later versions do not change it", async () => {
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(command, { maxLength: 40 }), (commands) => {
         let ids = 0
         const versions: Array<readonly [Log<Entry>, Model]> = [

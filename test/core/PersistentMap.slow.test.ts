@@ -42,10 +42,10 @@ const steps = FastCheck.array(step, { maxLength: 400, size: "max" })
 const sorted = (entries: Iterable<readonly [string, number]>) => [...entries].sort(([a], [b]) => a < b ? -1 : 1)
 
 describe("PersistentMap", () => {
-  it("law: yields what has changed since another version, and does not visit what both share", () => {
+  it("law: yields what has changed since another version, and does not visit what both share", async () => {
     const entriesOf = (script: ReadonlyArray<Step>, start: PersistentMap<number>) =>
       script.reduce((map, one) => one._tag === "set" ? map.set(one.key, one.value) : map.delete(one.key), start)
-    FastCheck.assert(FastCheck.property(steps, steps, (first, second) => {
+    await FastCheck.assert(FastCheck.property(steps, steps, (first, second) => {
       const before = entriesOf(first, PersistentMap.empty<number>())
       const after = entriesOf(second, before)
       expect(sorted(after.changesSince(before))).toEqual(
@@ -65,9 +65,9 @@ describe("PersistentMap", () => {
     expect(reads).toBe(1)
   })
 
-  it("law: agrees with Map after every step, and no version changes later", () => {
+  it("law: agrees with Map after every step, and no version changes later", async () => {
     expect(colliding.length).toBeGreaterThanOrEqual(2)
-    FastCheck.assert(FastCheck.property(steps, (script) => {
+    await FastCheck.assert(FastCheck.property(steps, (script) => {
       let map = PersistentMap.empty<number>()
       const twin = new Map<string, number>()
       const versions: Array<readonly [PersistentMap<number>, string]> = []
@@ -89,24 +89,26 @@ describe("PersistentMap", () => {
     }))
   })
 
-  it("law: iteration order and encoding depend only on the content", () => {
-    FastCheck.assert(FastCheck.property(steps, FastCheck.infiniteStream(FastCheck.nat()), (script, random) => {
-      let map = PersistentMap.empty<number>()
-      for (const change of script) {
-        map = change._tag === "set" ? map.set(change.key, change.value) : map.delete(change.key)
-      }
-      const shuffled = [...map].map((entry) => [random.next().value as number, entry] as const)
-        .sort(([a], [b]) => a - b).map(([, entry]) => entry)
-      let detour = PersistentMap.from<number>([...colliding, "x", "y"].map((extra) => [extra, 9]))
-      for (const [k, v] of shuffled) detour = detour.set(k, v)
-      for (const extra of [...colliding, "x", "y"]) if (!map.has(extra)) detour = detour.delete(extra)
-      expect([...detour]).toEqual([...map])
-      expect(Canonical.encode(detour)).toBe(Canonical.encode(map))
-    }))
+  it("law: iteration order and encoding depend only on the content", async () => {
+    await FastCheck.assert(
+      FastCheck.property(steps, FastCheck.iterator(FastCheck.nat(), { minLength: Infinity }), (script, random) => {
+        let map = PersistentMap.empty<number>()
+        for (const change of script) {
+          map = change._tag === "set" ? map.set(change.key, change.value) : map.delete(change.key)
+        }
+        const shuffled = [...map].map((entry) => [random.next().value as number, entry] as const)
+          .sort(([a], [b]) => a - b).map(([, entry]) => entry)
+        let detour = PersistentMap.from<number>([...colliding, "x", "y"].map((extra) => [extra, 9]))
+        for (const [k, v] of shuffled) detour = detour.set(k, v)
+        for (const extra of [...colliding, "x", "y"]) if (!map.has(extra)) detour = detour.delete(extra)
+        expect([...detour]).toEqual([...map])
+        expect(Canonical.encode(detour)).toBe(Canonical.encode(map))
+      })
+    )
   })
 
-  it("law: a change without effect returns the same map", () => {
-    FastCheck.assert(
+  it("law: a change without effect returns the same map", async () => {
+    await FastCheck.assert(
       FastCheck.property(steps, key, (script, absent) => {
         let map = PersistentMap.empty<number>()
         for (const change of script) if (change._tag === "set") map = map.set(change.key, change.value)
@@ -117,8 +119,8 @@ describe("PersistentMap", () => {
     )
   })
 
-  it("law: a draft has the same result as single changes, and finished maps never change", () => {
-    FastCheck.assert(FastCheck.property(steps, FastCheck.integer({ min: 1, max: 60 }), (script, every) => {
+  it("law: a draft has the same result as single changes, and finished maps never change", async () => {
+    await FastCheck.assert(FastCheck.property(steps, FastCheck.integer({ min: 1, max: 60 }), (script, every) => {
       let map = PersistentMap.empty<number>()
       const draft = PersistentMap.draft(map)
       const versions: Array<readonly [PersistentMap<number>, string]> = []
@@ -166,8 +168,8 @@ describe("PersistentMap", () => {
   const plain: Add = (value, into) => void into.int(value)
   const other: Add = (value, into) => void into.int(value).int(1)
 
-  it("law: digests are equal exactly if the content is, whatever was digested before", () => {
-    FastCheck.assert(FastCheck.property(steps, FastCheck.boolean(), (script, inDraft) => {
+  it("law: digests are equal exactly if the content is, whatever was digested before", async () => {
+    await FastCheck.assert(FastCheck.property(steps, FastCheck.boolean(), (script, inDraft) => {
       const seen = new Map<string, string>()
       let map = PersistentMap.empty<number>()
       for (let i = 0; i < script.length; i += 9) {

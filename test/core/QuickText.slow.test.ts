@@ -5,13 +5,13 @@ import { PersistentMap } from "synod/core/PersistentMap"
 import { scaled } from "../scale.js"
 
 describe("the fast canonical encoding", () => {
-  it("law: equals the general one", () => {
+  it("law: equals the general one", async () => {
     const key = FastCheck.oneof(
       FastCheck.constantFrom("a", "a!", "a\"", "ab", "1", "10", "", "toJSON"),
       FastCheck.string()
     )
     const all = { withBigInt: true, withMap: true, withSet: true, withNullPrototype: true, withSparseArray: true }
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(FastCheck.anything({ key, ...all }), (value) => {
         expect(encode(value)).toBe(encodeAs(value, JSON.stringify))
       }),

@@ -51,8 +51,8 @@ const replayOf = (tape: Tape.Tape, asked: Program) =>
   })
 
 describe("a tape", () => {
-  it("recording does not change the outcomes, and a replay reproduces them", () => {
-    FastCheck.assert(
+  it("recording does not change the outcomes, and a replay reproduces them", async () => {
+    await FastCheck.assert(
       FastCheck.property(program, FastCheck.nat(1_000), (asked, seed) => {
         const { drawn, tape } = recorded(asked, seed)
         assert.deepStrictEqual(drawn, run(Choice.random(seed, { drop: 0.2 }), asked))
@@ -67,8 +67,8 @@ describe("a tape", () => {
     )
   })
 
-  it("one choice more, less or different is a mismatch that names the stream, the index and the label", () => {
-    FastCheck.assert(
+  it("one choice more, less or different is a mismatch that names the stream, the index and the label", async () => {
+    await FastCheck.assert(
       FastCheck.property(program.filter(({ length }) => length > 0), FastCheck.nat(), (asked, pick) => {
         const { tape } = recorded(asked)
         const at = pick % asked.length
@@ -115,8 +115,8 @@ describe("a tape", () => {
     )
   })
 
-  it("withDecisions keeps the given decisions, and makes all others benign", () => {
-    FastCheck.assert(
+  it("withDecisions keeps the given decisions, and makes all others benign", async () => {
+    await FastCheck.assert(
       FastCheck.property(program, FastCheck.func(FastCheck.boolean()), (asked, keeps) => {
         const { drawn, tape } = recorded(asked)
         const all = Tape.decisions(tape)

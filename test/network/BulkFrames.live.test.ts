@@ -4,7 +4,6 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
-import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as TestClock from "effect/testing/TestClock"
@@ -33,7 +32,7 @@ const collecting = (node: NodeId, options: Partial<BulkFrames.BulkOptions<number
 const inTime = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.gen(function*() {
     const fiber = yield* Effect.forkChild(effect)
-    while ((yield* Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())))._tag === "None") {
+    while (fiber.pollUnsafe() === undefined) {
       yield* TestClock.adjust("50 millis")
     }
     return yield* Fiber.join(fiber)
@@ -70,7 +69,10 @@ describe("BulkFrames", () => {
       const sender = yield* BulkFrames.join({ node: a, header, receive: ignore, windowBytes: 16, patience: "1 second" })
       let sent = 0
       const sending = yield* Effect.forkChild(
-        Effect.forEach([1, 2, 3, 4], (i) => Effect.tap(sender.send(b, i, Float64Array.of(i)), () => void sent++))
+        Effect.forEach(
+          [1, 2, 3, 4],
+          (i) => Effect.tap(sender.send(b, i, Float64Array.of(i)), () => Effect.sync(() => sent++))
+        )
       )
       yield* TestClock.adjust("2 seconds") // the receiver is slow, but it answers
       assert.strictEqual(sent, 2)

@@ -1,6 +1,6 @@
 /** Nodes that restart while `BulkFrames` are sent, with a clock that was set back. */
 import { expect, it } from "@effect/vitest"
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -8,19 +8,12 @@ import * as NodeId from "synod/core/NodeId"
 import * as BulkFrames from "synod/network/BulkFrames"
 import * as Codec from "synod/network/Codec"
 import * as Network from "synod/network/Network"
-import * as OldClock from "../old/Clock.js"
-import * as OldEffect from "../old/Effect.js"
+import * as Clocks from "synod/time/Clocks"
 import { going } from "../virtualTime.js"
 
 /** Its time of day is the same at each start; durations are measured as usual. */
-const setBack = (clock: Clock.Clock): Clock.Clock => ({
-  ...OldClock.make(),
-  currentTimeMillis: Effect.succeed(1_000),
-  unsafeCurrentTimeMillis: () => 1_000,
-  currentTimeNanos: clock.currentTimeNanos,
-  unsafeCurrentTimeNanos: () => clock.unsafeCurrentTimeNanos(),
-  sleep: (duration) => clock.sleep(duration)
-})
+const setBack = (clock: Clock.Clock): Clock.Clock =>
+  Clocks.make(() => 1_000, () => clock.monotonicTimeNanosUnsafe(), (duration) => clock.sleep(duration))
 
 it.effect("frames of a restarted node are accepted, even if its clock shows the time of its last start", () =>
   going(Effect.gen(function*() {
@@ -36,7 +29,7 @@ it.effect("frames of a restarted node are accepted, even if its clock shows the 
     yield* join(b)
     const lifetime = (texts: ReadonlyArray<string>) =>
       Effect.scoped(Effect.gen(function*() {
-        const bulk = yield* OldEffect.clockWith((clock) => OldEffect.withClock(join(a), setBack(clock)))
+        const bulk = yield* Clock.clockWith((clock) => Effect.provideService(join(a), Clock.Clock, setBack(clock)))
         for (const text of texts) yield* bulk.send(b, text, new Uint8Array(1))
         yield* bulk.flush(b)
       }))

@@ -1,17 +1,13 @@
 /** After a command a state is what a restart would read, or the command fails. */
 import { describe, expect, it } from "@effect/vitest"
-import * as Effect from "effect/Effect"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
-import * as Order from "effect/Order"
 import * as Schema from "effect/Schema"
-import * as SortedSet from "effect/SortedSet"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Prng from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
 import { conform, misfitIn } from "../../src/network/codec/conformance/conformance.js"
 import { nothing, Walk } from "../../src/network/codec/conformance/Walk.js"
-import * as OldSchema from "../old/Schema.js"
 
 const { Int } = Schema
 
@@ -20,7 +16,7 @@ const kept = <A>(codec: Codec.Codec<A>, value: A, before: A | typeof nothing = n
 
 const reloaded = <A>(codec: Codec.Codec<A>, value: A): A => Codec.decodeSync(codec, Codec.encodeSync(codec, value))
 
-const Key = OldSchema.Data(Schema.Struct({ a: Int, b: Int }))
+const Key = Schema.Struct({ a: Int, b: Int })
 const maps = Codec.fromSchema(Schema.HashMap(Key, Int))
 const sets = Codec.fromSchema(Schema.HashSet(Key))
 
@@ -50,17 +46,6 @@ describe("a state after a command", () => {
   it("two keys that become one fail the command", () => {
     const all = HashMap.make([{ a: 1, b: 1, z: 1 }, 1], [{ a: 1, b: 1, z: 2 }, 2])
     expect(misfitIn(maps, all, nothing)).toBe("state: two keys are equal after they are stored")
-  })
-
-  // Effect 4 has no SortedSet
-  it.skipIf("forkChild" in Effect)("a SortedSet gets the order of its Schema", () => {
-    const codec = Codec.fromSchema(Schema.SortedSet(Int, Order.Number))
-    const one = kept(codec, SortedSet.fromIterable(Array.of(1), Order.flip(Order.Number)))
-    expect([...SortedSet.add(one, 2)]).toEqual([1, 2])
-    expect(kept(codec, one)).toBe(one)
-    const byParity = Codec.fromSchema(Schema.SortedSet(Int, Order.mapInput(Order.Number, (n: number) => n % 2)))
-    const ties = kept(byParity, SortedSet.fromIterable(Array.of(1, 2, 3, 4, 5), Order.Number))
-    expect([[...ties], [...reloaded(byParity, ties)]]).toEqual([[2, 4, 1, 3, 5], [2, 4, 1, 3, 5]])
   })
 
   it("a part of a combination conforms also if it is the whole value", () => {

@@ -142,8 +142,7 @@ describe.concurrent("of two processes with one name", () => {
       yield* first.put("key", "after")
     }))
 
-  // the server of the command exists only for Effect 3
-  it.live.skipIf("forkChild" in Effect)(
+  it.live(
     "the replica that stops says why, and the other serves",
     () =>
       Effect.gen(function*() {

@@ -13,7 +13,7 @@ export const kinds = ["own", "shared"] as const
 export const postgresClient = ({ host, port, username }: Server) =>
   PgClient.layer({ host, port, username, database: "postgres", maxConnections: 2, connectTimeout: "5 seconds" })
 
-/** Runs several statements in one transaction. The driver of Effect 4 takes only one statement in a query. */
+/** Runs several statements in one transaction. The driver takes only one statement in a query. */
 export const runScript = (sql: PgClient.PgClient, statements: string) =>
   sql.unsafe(`DO $script$ BEGIN ${statements}; END $script$`)
 

@@ -33,8 +33,8 @@ const isEven = (what: number): boolean => what % 2 === 0
 
 describe("replicated data types", () => {
   const obeys = <S>(name: string, { empty, join }: Lattice<S>, change: (value: S, node: NodeId, what: number) => S) => {
-    it(`law: ${name}: joins are associative, commutative and idempotent, and return the same value if nothing is new`, () => {
-      FastCheck.assert(
+    it(`law: ${name}: joins are associative, commutative and idempotent, and return the same value if nothing is new`, async () => {
+      await FastCheck.assert(
         FastCheck.property(script, (steps) => {
           const states: Array<S> = [empty, empty, empty]
           for (const { at, from, what } of steps) {
@@ -78,9 +78,9 @@ describe("replicated data types", () => {
     (value, node, what) => LastWriter.set(value, node, 1, what >> 1, isEven(what) ? what : undefined)
   )
 
-  it("law: a set of numbers keeps all added numbers", () => {
+  it("law: a set of numbers keeps all added numbers", async () => {
     const some = FastCheck.array(FastCheck.nat(9))
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(some, some, (one, other) => {
         const of = (all: ReadonlyArray<number>) => all.reduce(Numbers.including, Numbers.none)
         const both = Numbers.union(of(one), of(other))
@@ -119,9 +119,9 @@ describe("replicated data types", () => {
 })
 
 describe("clocks", () => {
-  it("law: vector clocks are ordered like their counters", () => {
+  it("law: vector clocks are ordered like their counters", async () => {
     const vector = FastCheck.array(FastCheck.nat(2), { minLength: 3, maxLength: 3 })
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(vector, vector, (one, other) => {
         const of = (counts: ReadonlyArray<number>) =>
           new Map(replicas.flatMap((node, i) => counts[i] === 0 ? [] : [[node, counts[i]!] as const]))
@@ -134,9 +134,9 @@ describe("clocks", () => {
     )
   })
 
-  it("law: hybrid times keep their order in 64 bits, and grow even after the last number of a millisecond", () => {
+  it("law: hybrid times keep their order in 64 bits, and grow even after the last number of a millisecond", async () => {
     const time = FastCheck.record({ wall: FastCheck.nat(3), count: FastCheck.constantFrom(0, 1, 65_534, 65_535) })
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(time, time, FastCheck.nat(4), (one, other, now) => {
         const { compare, hear, pack, tick, unpack } = Hybrid
         expect(unpack(pack(one))).toEqual(one)

@@ -1,11 +1,10 @@
 /**
- * Both editions store what Effect 3 has stored. `formats/recorded.json` has its descriptions and bytes. To add a case,
- * run this file on Effect 3 with `SYNOD_RECORD=1`. An existing case must never change.
+ * Synod stores what it has stored on Effect 3. `formats/recorded.json` has those descriptions and bytes. Only Effect 3 could
+ * record them, so that file must never change.
  */
 import { describe, expect, it } from "@effect/vitest"
 import { createHash } from "node:crypto"
-import { readFileSync, writeFileSync } from "node:fs"
-import process from "node:process"
+import { readFileSync } from "node:fs"
 import { sized } from "../scale.js"
 import { brandedLeaf, leafNames, storedLeaf, storedSample, storedSet } from "./formats/samples.js"
 
@@ -15,21 +14,6 @@ const seeds = Array.from({ length: 200 }, (_, i) => 200 + i)
 
 const digestOf = (value: unknown): string =>
   createHash("sha256").update(JSON.stringify(value)).digest("hex").slice(0, 10)
-
-if (process.env["SYNOD_RECORD"] === "1") {
-  const entries = [
-    ...leafNames.map((name) => [name, storedLeaf(name)]),
-    ["branded", Object.fromEntries(leafNames.map((name) => [name, digestOf(brandedLeaf(name))]))],
-    ["large set", digestOf(storedSet())],
-    ["seeds", seeds.map((seed) => digestOf(storedSample(seed)))],
-    // Effect 4 cannot make such collections
-    ["equal keys", JSON.parse(readFileSync(file, "utf8"))["equal keys"]]
-  ]
-  writeFileSync(
-    file,
-    `{\n${entries.map((entry) => entry.map((part) => JSON.stringify(part)).join(": ")).join(",\n")}\n}\n`
-  )
-}
 
 const recorded = JSON.parse(readFileSync(file, "utf8"))
 

@@ -61,7 +61,7 @@ const cutShort = <A, E>(admin: PgClient, how: "cancel" | "terminate", step: Effe
 const expectWaiting = (admin: PgClient, count: number, fibers: ReadonlyArray<Fiber.Fiber<unknown, unknown>>) =>
   Effect.raceAll([
     Effect.as(untilWaiting(admin, count), "waits"),
-    ...fibers.map((fiber) => Effect.as(fiber.await, "has ended"))
+    ...fibers.map((fiber) => Effect.as(Fiber.await(fiber), "has ended"))
   ]).pipe(Effect.map((result) => expect(result).toBe("waits")))
 
 describe.skipIf(binaries() === undefined)("with a synchronous standby", { concurrent: false }, () => {

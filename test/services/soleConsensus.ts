@@ -8,7 +8,6 @@ import * as NodeId from "synod/core/NodeId"
 import { decodeSync, encodeSync } from "synod/network/Codec"
 import { sole } from "synod/services/consensus/internal/replica/soleReplica"
 import type { ConsensusService, Machine, Outcome, Replica, Status } from "synod/services/ReplicatedStateMachine"
-import * as OldExit from "../old/Exit.js"
 
 const status: Status = { role: "leader", node: NodeId.make("a"), leader: NodeId.make("a") } as Status
 
@@ -34,8 +33,7 @@ const replicaOf = <S, C, R>(machine: Machine<S, C, R>): Replica<S, C, R> => {
       Effect.callback((resume) =>
         replica.unsafePropose(
           command,
-          (outcome: Outcome<R>) =>
-            resume(OldExit.matchEffect(outcome, { onFailure: Effect.failCause, onSuccess: Effect.succeed }))
+          (outcome: Outcome<R>) => resume(outcome)
         )
       ),
     changeMembership: () => absent,

@@ -14,7 +14,7 @@ import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
-import * as OldLayer from "../old/Layer.js"
+import { changing } from "./layers.js"
 
 export const names = ["Raft", "Multi-Paxos"] as const
 
@@ -70,7 +70,7 @@ export type Replica = ReplicatedStateMachine.Replica<
 >
 
 const diskThatOpensIn = (millis: number) =>
-  OldLayer.map(Storage.layerMemory, (disk) => {
+  changing(Storage.layerMemory, (disk) => {
     const storage = Context.get(disk, Storage.Storage)
     return Context.make(Storage.Storage, {
       ...storage,

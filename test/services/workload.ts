@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type { Choice } from "synod/core/Choice"
+import { onlyError } from "synod/fibers/Causes"
 import * as History from "synod/lab/consistency/History"
 import * as Linearizability from "synod/lab/consistency/Linearizability"
 import * as Specification from "synod/lab/consistency/Specification"
@@ -55,10 +56,10 @@ export const workload = (cluster: Pick<Cluster, "stores">, choice: Choice, think
         if (Exit.isSuccess(exit)) {
           recorder.ok(process, exit.value)
           tally.ok++
-        } else if (exit.cause._tag === "Fail" && exit.cause.error._tag === "Unavailable") {
+        } else if (onlyError(exit.cause)?._tag === "Unavailable") {
           recorder.fail(process)
           tally.unavailable++
-        } else if (exit.cause._tag === "Fail") {
+        } else if (onlyError(exit.cause) !== undefined) {
           recorder.info(process)
           tally.unknown++
           life++

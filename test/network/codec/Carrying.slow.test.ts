@@ -8,7 +8,6 @@ import { Carrier } from "synod/network/codec/values/carrying"
 import { jsonOf } from "synod/network/codec/values/json"
 import { mark } from "synod/network/codec/values/origins"
 import { expect, test } from "vitest"
-import * as OldSchema from "../../old/Schema.js"
 import { scaled } from "../../scale.js"
 import { chunkOf, hashMapOf, optionOf } from "./containers.js"
 
@@ -66,7 +65,7 @@ const generator = (choice) => {
     (d) =>
       around(
         any(d),
-        (value) => OldSchema.ReadonlyMapFromSelf({ key: Schema.Int, value }),
+        (value) => Schema.ReadonlyMap(Schema.Int, value).annotate({ identifier: "ReadonlyMapFromSelf" }),
         (v) => new Map(several(() => [below(3), v()]))
       ),
     (d) =>

@@ -6,9 +6,8 @@ import * as FastCheck from "fast-check"
 import * as Codec from "../../../src/network/Codec.js"
 import type { Field } from "../../../src/network/codec/schema/recordCodec.js"
 import * as RecordCodec from "../../../src/network/codec/schema/recordCodec.js"
-import * as OldArbitrary from "../../old/Arbitrary.js"
-import * as OldSchema from "../../old/Schema.js"
 import { scaled, sized } from "../../scale.js"
+import { arbitraryOf, samplesOf } from "./generated.js"
 
 class Put extends Schema.TaggedClass<Put>()("Put", { key: Schema.String, value: Schema.Number }) {}
 class Get extends Schema.TaggedClass<Get>()("Get", { key: Schema.String }) {}
@@ -44,7 +43,13 @@ const cases: Record<string, Schema.Codec<unknown, unknown>> = {
   boolean: Schema.Boolean,
   bigint: Schema.BigInt,
   bytes: Schema.Uint8Array,
-  literals: OldSchema.Literal("a", 1, null, true, 3n),
+  literals: Schema.Union([
+    Schema.Literal("a"),
+    Schema.Literal(1),
+    Schema.Null,
+    Schema.Literal(true),
+    Schema.Literal(3n)
+  ]),
   enums: Schema.Enum(Colour),
   "template literal": Schema.TemplateLiteral(["a", Schema.Number]),
   "optional fields": Schema.Struct({
@@ -64,10 +69,9 @@ const cases: Record<string, Schema.Codec<unknown, unknown>> = {
   map: Schema.ReadonlyMap(Schema.String, Schema.Int),
   set: Schema.ReadonlySet(Schema.Literals(["x", "y"])),
   record: Schema.Record(Schema.String, Schema.Int),
-  "struct with a record": OldSchema.Struct(
-    { a: Schema.Int },
+  "struct with a record": Schema.StructWithRest(Schema.Struct({ a: Schema.Int }), [
     Schema.Record(Schema.TemplateLiteral(["k", Schema.String]), Schema.Int)
-  ),
+  ]),
   tuple: Schema.Tuple([Schema.String, Schema.optionalKey(Schema.Int)]),
   "tuple with rest": Schema.TupleWithRest(Schema.Tuple([Schema.String]), [Schema.Boolean, Schema.Int]),
   "list of nothing": Schema.Array(Schema.Literal("only")),
@@ -96,7 +100,7 @@ const cases: Record<string, Schema.Codec<unknown, unknown>> = {
   unknown: Schema.Struct({ any: Schema.Finite, more: Schema.fromJsonString(Schema.Struct({ a: Schema.Int })) }),
   refinement: Schema.Struct({
     name: Schema.NonEmptyString,
-    port: Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 65_535 })))
+    port: Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 65_535 }))
   }),
   branded: Schema.String.pipe(Schema.brand("NodeId"))
 }
@@ -110,19 +114,19 @@ describe("Codec.fromSchema", () => {
   for (const [name, schema] of Object.entries(cases)) {
     const codec = Codec.fromSchema(schema)
 
-    it(`decodes each encoded value: ${name}`, () => {
-      FastCheck.assert(
+    it(`decodes each encoded value: ${name}`, async () => {
+      await FastCheck.assert(
         FastCheck.property(
-          OldArbitrary.make(schema),
+          arbitraryOf(schema),
           (value) => same(Codec.decodeSync(codec, Codec.encodeSync(codec, value)), value)
         ),
         { numRuns: scaled(25, 60), seed: 1 }
       )
     })
 
-    it(`invalid bytes throw CodecError, or decode to a value that the Schema accepts: ${name}`, () => {
+    it(`invalid bytes throw CodecError, or decode to a value that the Schema accepts: ${name}`, async () => {
       const is = Schema.is(schema)
-      FastCheck.assert(
+      await FastCheck.assert(
         FastCheck.property(FastCheck.uint8Array({ maxLength: 64 }), (bytes) => {
           try {
             const value = Codec.decodeSync(codec, bytes)
@@ -137,7 +141,7 @@ describe("Codec.fromSchema", () => {
 
     it(`every proper prefix and every flipped bit is handled: ${name}`, () => {
       const is = Schema.is(schema)
-      for (const value of FastCheck.sample(OldArbitrary.make(schema), { numRuns: 2, seed: 3 })) {
+      for (const value of samplesOf(schema, 2, 3)) {
         const bytes = Codec.encodeSync(codec, value)
         for (let bit = 0; bit < Math.min(bytes.length, sized(40, 200)) * 8; bit++) {
           const damaged = bytes.slice()
@@ -154,7 +158,7 @@ describe("Codec.fromSchema", () => {
     })
   }
 
-  it("numbers keep NaN, infinities, -0 and the whole safe range", () => {
+  it("numbers keep NaN, infinities, -0 and the whole safe range", async () => {
     const codec = Codec.fromSchema(Schema.Number)
     for (
       const n of [
@@ -179,14 +183,14 @@ describe("Codec.fromSchema", () => {
     ) {
       assert.isTrue(Object.is(Codec.decodeSync(codec, Codec.encodeSync(codec, n)), n), String(n))
     }
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(FastCheck.maxSafeInteger(), (n) => Codec.decodeSync(codec, Codec.encodeSync(codec, n)) === n)
     )
   })
 
-  it("strings keep every code unit, lone surrogates included", () => {
+  it("strings keep every code unit, lone surrogates included", async () => {
     const codec = Codec.fromSchema(Schema.String)
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(
         FastCheck.string({ unit: "binary", maxLength: 200 }),
         (s) => Codec.decodeSync(codec, Codec.encodeSync(codec, s)) === s
@@ -242,7 +246,7 @@ describe("Codec.fromSchema", () => {
 })
 
 describe("recordCodec", () => {
-  it("generated and interpreted codecs have the same bytes, for any names of fields", () => {
+  it("generated and interpreted codecs have the same bytes, for any names of fields", async () => {
     const number: Field[1] = {
       encode: (value, writer) => writer.number(value as number),
       decode: (reader) => reader.number(),
@@ -256,7 +260,7 @@ describe("recordCodec", () => {
       ),
       { maxLength: 8 }
     )
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(names, (fields) => {
         const nodes = fields.map((name): Field => [name, number])
         const fast = RecordCodec.generated(nodes)!

@@ -9,7 +9,6 @@ import * as Prng from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
 import { conform, misfitIn } from "../../../src/network/codec/conformance/conformance.js"
 import { Misfit, nothing, Walk } from "../../../src/network/codec/conformance/Walk.js"
-import * as OldSchema from "../../old/Schema.js"
 import { scaled, sized } from "../../scale.js"
 import { keys, kindOf, observed } from "./values.js"
 
@@ -68,7 +67,7 @@ describe("conformance", () => {
 
   it("law: the work follows the change, and not the size", () => {
     let visits = 0
-    const Counted = Schema.Number.pipe(Schema.check(Schema.makeFilter(() => ++visits > 0)))
+    const Counted = Schema.Number.check(Schema.makeFilter(() => ++visits > 0))
     const Item = Schema.Struct({ count: Counted })
     const entries = Array.from({ length: 2_000 }, (_, i) => [`k${i}`, { count: i }] as const)
     const one = { count: -1 }
@@ -78,14 +77,24 @@ describe("conformance", () => {
       return visits
     }
     const [items, list] = [Codec.fromSchema(Schema.NullOr(Schema.Array(Item))), entries.map(([, item]) => item)]
-    const pairs = { key: Schema.String, value: Item }
     expect([
       visitsOf(items, list, () => [one, ...list]),
       visitsOf(items, list, () => [...list.slice(1), one]),
       visitsOf(items, list, () => [one, ...list.slice(500)]),
-      visitsOf(Codec.fromSchema(OldSchema.ReadonlyMap(pairs)), new Map(entries), (all) => new Map(all).set("k7", one)),
-      visitsOf(Codec.fromSchema(OldSchema.Record(pairs)), Object.fromEntries(entries), (all) => ({ ...all, k7: one })),
-      visitsOf(Codec.fromSchema(OldSchema.HashMap(pairs)), HashMap.fromIterable(entries), HashMap.set("k7", one)),
+      visitsOf(
+        Codec.fromSchema(Schema.ReadonlyMap(Schema.String, Item)),
+        new Map(entries),
+        (all) => new Map(all).set("k7", one)
+      ),
+      visitsOf(Codec.fromSchema(Schema.Record(Schema.String, Item)), Object.fromEntries(entries), (all) => ({
+        ...all,
+        k7: one
+      })),
+      visitsOf(
+        Codec.fromSchema(Schema.HashMap(Schema.String, Item)),
+        HashMap.fromIterable(entries),
+        HashMap.set("k7", one)
+      ),
       visitsOf(Codec.persistentMap(Codec.fromSchema(Item)), PersistentMap.from(entries), (all) => all.set("k7", one))
     ]).toEqual([1, 1, 1, 1, 1, 1, 1])
   })

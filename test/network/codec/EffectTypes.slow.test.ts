@@ -12,57 +12,56 @@ import {
   HashMap,
   HashSet,
   Option,
-  Order,
   Redacted,
   Result,
-  Schema as S,
-  SortedSet
+  Schema as S
 } from "effect"
 import * as Codec from "../../../src/network/Codec.js"
-import { edition } from "../../../src/network/codec/tree/Schemas.js"
 import * as SchemaChange from "../../../src/network/SchemaChange.js"
-import * as OldFiberId from "../../old/FiberId.js"
-import * as OldList from "../../old/List.js"
-import * as OldSchema from "../../old/Schema.js"
-
-/** Effect 4 has no SortedSet. */
-const hasSortedSet = edition === 3
+import { listOf } from "./containers.js"
 
 const utc = DateTime.makeUnsafe("2024-01-01T00:00:00Z")
 const zoned = DateTime.makeZonedUnsafe(0, { timeZone: "Europe/London" })
 const second = Duration.seconds(1)
 const price = BigDecimal.fromStringUnsafe("1.23")
-const exit = { failure: S.String, success: S.Duration, defect: S.Defect() }
 
 /** A Schema and some values. Each is tested alone, in a struct with a default, in a class, and in containers. */
 const types: Record<string, readonly [S.Codec<unknown, unknown>, ...ReadonlyArray<unknown>]> = {
   Duration: [S.Duration, second, Duration.infinity, Duration.nanos(5n)],
   DurationFromMillis: [S.DurationFromMillis, second],
-  DurationFromSelf: [OldSchema.DurationFromSelf.pipe(OldSchema.lessThanDuration("5 seconds")), second],
+  DurationFromSelf: [
+    S.Duration.annotate({ identifier: "DurationFromSelf" }).check(S.makeFilter((one) => Duration.toSeconds(one) < 5)),
+    second
+  ],
   DateTimeUtc: [S.DateTimeUtc, utc],
   DateTimeUtcFromDate: [S.DateTimeUtcFromDate, utc],
-  DateTimeUtcFromNumber: [S.DateTimeUtcFromMillis, utc],
+  DateTimeUtcFromMillis: [S.DateTimeUtcFromMillis, utc],
   DateTimeZoned: [S.DateTimeZoned, zoned],
   TimeZone: [S.TimeZone, DateTime.zoneMakeOffset(3_600_000), DateTime.zoneMakeNamedUnsafe("Europe/London")],
   BigDecimal: [S.BigDecimal, price, BigDecimal.fromStringUnsafe("-1e40")],
   URL: [S.URL, new URL("http://localhost/")],
   Redacted: [S.Redacted(S.Duration), Redacted.make(second)],
   Chunk: [S.Chunk(S.Duration), Chunk.make(second), Chunk.empty()],
-  List: [OldSchema.List(S.NumberFromString), OldList.make(1, 2)],
+  List: [listOf(S.NumberFromString), [1, 2]],
   HashSet: [S.HashSet(S.Duration), HashSet.make(second)],
   HashMap: [S.HashMap(S.String, S.DateTimeUtc), HashMap.make(["a", utc])],
-  ...hasSortedSet && { SortedSet: [S.SortedSet(S.Int, Order.Number), SortedSet.fromIterable([2, 1], Order.Number)] },
   Map: [S.ReadonlyMap(S.String, S.Duration), new Map([["a", second]])],
   Set: [S.ReadonlySet(S.BigDecimal), new Set([price])],
-  Data: [OldSchema.Data(S.Struct({ at: S.DateTimeUtc })), { at: utc }],
+  Struct: [S.Struct({ at: S.DateTimeUtc }), { at: utc }],
   Option: [S.Option(S.Duration), Option.some(second), Option.none()],
   OptionFromNullOr: [S.OptionFromNullOr(S.Duration), Option.some(second), Option.none()],
-  Either: [S.Result(S.Duration, S.BigDecimal), Result.fail(price), Result.succeed(second)],
-  Exit: [OldSchema.Exit(exit), Exit.succeed(second), Exit.fail("no"), Exit.die("bug"), Exit.interrupt(undefined)],
+  Result: [S.Result(S.Duration, S.BigDecimal), Result.fail(price), Result.succeed(second)],
+  Exit: [
+    S.Exit(S.Duration, S.String, S.Defect()),
+    Exit.succeed(second),
+    Exit.fail("no"),
+    Exit.die("bug"),
+    Exit.interrupt(undefined)
+  ],
   Cause: [
-    OldSchema.Cause({ error: S.String, defect: S.Defect() }),
+    S.Cause(S.String, S.Defect()),
     Cause.empty,
-    Cause.combine(Cause.fail("a"), Cause.combine(Cause.die("b"), Cause.interrupt(OldFiberId.make(1, 2))))
+    Cause.combine(Cause.fail("a"), Cause.combine(Cause.die("b"), Cause.interrupt(1)))
   ],
   Symbol: [S.Symbol, Symbol.for("a")],
   "entries named by symbols": [S.Record(S.Symbol, S.Duration), { [Symbol.for("a")]: second }],
@@ -106,7 +105,7 @@ describe("Codec.fromSchema: the data types of Effect", () => {
           part
         )
         const option = Option.some(part)
-        const nullable = S.Struct({ part: OldSchema.optionalWith(type, { as: "Option", nullable: true }) })
+        const nullable = S.Struct({ part: S.OptionFromOptionalNullOr(type) })
         assertSame(partOf(nullable, { part: option }), option)
         const holder = new Holder({ part })
         const outer = new Outer({ inner: holder, all: [holder], note: "" })
@@ -148,29 +147,18 @@ describe("Codec.fromSchema: the data types of Effect", () => {
       readonly parent: Node | null
       readonly since: Duration.Duration
     }
-    interface EncodedNode {
-      readonly value: number
-      readonly next: S.OptionEncoded<EncodedNode>
-      readonly all: ReadonlyArray<EncodedNode>
-      readonly both: S.EitherEncoded<EncodedNode, EncodedLeaf>
-      readonly count?: number | undefined
-    }
-    interface EncodedLeaf {
-      readonly parent: EncodedNode | null
-      readonly since?: S.Codec.Encoded<typeof S.Duration> | undefined
-    }
-    const Node: S.Codec<Node, EncodedNode> = S.Struct({
+    const Node: S.Codec<Node, unknown> = S.Struct({
       value: S.Int,
-      next: S.Option(S.suspend((): S.Codec<Node, EncodedNode> => Node)),
-      all: S.Array(S.suspend((): S.Codec<Node, EncodedNode> => Node)),
+      next: S.Option(S.suspend((): S.Codec<Node, unknown> => Node)),
+      all: S.Array(S.suspend((): S.Codec<Node, unknown> => Node)),
       both: S.Result(
-        S.suspend((): S.Codec<Node, EncodedNode> => Node),
-        S.suspend((): S.Codec<Leaf, EncodedLeaf> => Leaf)
+        S.suspend((): S.Codec<Node, unknown> => Node),
+        S.suspend((): S.Codec<Leaf, unknown> => Leaf)
       ),
       count: S.Int.pipe(S.withDecodingDefaultType(Effect.succeed(1)), S.withConstructorDefault(Effect.succeed(1)))
     })
-    const Leaf: S.Codec<Leaf, EncodedLeaf> = S.Struct({
-      parent: S.NullOr(S.suspend((): S.Codec<Node, EncodedNode> => Node)),
+    const Leaf: S.Codec<Leaf, unknown> = S.Struct({
+      parent: S.NullOr(S.suspend((): S.Codec<Node, unknown> => Node)),
       since: S.Duration.pipe(
         S.withDecodingDefaultType(Effect.sync(() => second)),
         S.withConstructorDefault(Effect.sync(() => second))
@@ -188,24 +176,12 @@ describe("Codec.fromSchema: the data types of Effect", () => {
     assert.strictEqual(SchemaChange.check(SchemaChange.describe(Node), Node)._tag, "Safe")
   })
 
-  it.runIf(hasSortedSet)(
-    "a SortedSet without its Schema is never written, so no edit of its elements can lose a field",
-    () => {
-      const order = Order.mapInput(Order.Number, ({ n }: { readonly n: number }) => n)
-      const set = S.SortedSetFromSelf(S.Struct({ n: S.Int }), order, order)
-      assert.throws(() => again(S.Array(set), [SortedSet.make(order)({ n: 1 })]), "SortedSet without its Schema")
-      const numbers = S.SortedSetFromSelf(S.Int, Order.Number, Order.Number)
-      assert.throws(() => Codec.fromSchema(numbers), "a SortedSet without its Schema has no encoding")
-    }
-  )
-
   it("a type without an encoding is refused when the codec is built, and the error names the part", () => {
     const named = S.Struct({ [Symbol.for("id")]: S.Int })
     assert.throws(() => Codec.fromSchema(named), "the field Symbol(id) has no encoding")
     const nested = S.Struct({ list: S.Tuple([S.Struct({ pattern: S.instanceOf(RegExp) })]) })
-    // `instanceOf` of Effect 4 does not tell its class, so only a value shows that it has no encoding
-    if (edition === 4) assert.throws(() => again(nested, { list: [{ pattern: /a/ }] }), "RegExp has no encoding")
-    else assert.throws(() => Codec.fromSchema(nested), "list[0].pattern: a RegExp has no")
+    // `instanceOf` does not tell its class, so only a value shows that it has no encoding
+    assert.throws(() => again(nested, { list: [{ pattern: /a/ }] }), "RegExp has no encoding")
     assert.deepStrictEqual(again(S.Struct({ pattern: S.optional(S.instanceOf(RegExp)) }), {}), {})
   })
 })

@@ -13,9 +13,8 @@ import * as SchemaChange from "synod/network/SchemaChange"
 import { conform, misfitIn } from "../../../src/network/codec/conformance/conformance.js"
 import { Misfit, nothing, Walk } from "../../../src/network/codec/conformance/Walk.js"
 import { compareStates } from "../../../src/services/consensus/internal/replica/upgrade/stateTypes.js"
-import * as OldList from "../../old/List.js"
-import * as OldSchema from "../../old/Schema.js"
 import { sized } from "../../scale.js"
+import { listOf } from "./containers.js"
 
 const { Int, NullOr, String: Text, TaggedStruct, optional } = Schema
 
@@ -73,7 +72,7 @@ const places: ReadonlyArray<readonly [(of: Any) => Any, (value: unknown, other: 
   [(of) => Schema.ReadonlyMap(Int, of), (value, other) => new Map([[1, other], [2, value]])],
   [(of) => Schema.HashMap(Int, of), (value, other) => HashMap.make([1, other], [2, value])],
   [(of) => Schema.Chunk(of), (value, other) => Chunk.make(other, value)],
-  [(of) => OldSchema.List(of), (value, other) => OldList.make(value, other)]
+  [(of) => listOf(of), (value, other) => [value, other]]
 ]
 
 /** Whether a replica with the wide codec accepts a state in a batch that has the narrow one. */
@@ -109,8 +108,8 @@ describe("the check against a narrower Schema", () => {
   })
 
   it.each([
-    [Text.pipe(Schema.check(Schema.isMinLength(2))), "ab", "a"],
-    [Text.pipe(Schema.check(Schema.isPattern(/^[a-f]+$/i))), "AB", "x"],
+    [Text.check(Schema.isMinLength(2)), "ab", "a"],
+    [Text.check(Schema.isPattern(/^[a-f]+$/i)), "AB", "x"],
     [Schema.TemplateLiteral(["user.", Text]), "user.1", "users"],
     [Schema.Literal("a"), "a", "a"]
   ])("tests the keys of a record: %s", (key, valid, other) => {
@@ -131,8 +130,9 @@ describe("the check against a narrower Schema", () => {
         n: Int
       }) as Any
     )
-    const m = OldSchema.propertySignature(NullOr(Int)).pipe(OldSchema.fromKey("n"))
-    const next = Codec.fromSchema<unknown, unknown>(Schema.Struct({ a: Schema.Number, m, note: optional(Text) }) as Any)
+    const next = Codec.fromSchema<unknown, unknown>(
+      Schema.Struct({ a: Schema.Number, m: NullOr(Int), note: optional(Text) }).pipe(Schema.encodeKeys({ m: "n" }))
+    )
     expect([1, null].map((one) => accepts(old, next, { a: -1, m: one, note: "" }, nothing))).toEqual([true, false])
   })
 

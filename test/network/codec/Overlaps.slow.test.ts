@@ -10,7 +10,6 @@ import * as Codec from "synod/network/Codec"
 import * as SchemaChange from "synod/network/SchemaChange"
 import { conform } from "../../../src/network/codec/conformance/conformance.js"
 import { nothing, Walk } from "../../../src/network/codec/conformance/Walk.js"
-import * as OldSchema from "../../old/Schema.js"
 import { scaled } from "../../scale.js"
 
 const { Int, optional } = Schema
@@ -97,7 +96,12 @@ describe("members that accept the same value", () => {
     class Base extends Schema.Class<Base>("Base")({ a: Int }) {}
     class Derived extends Base.extend<Derived>("Derived")({ b: Int }) {}
     const codec = Codec.fromSchema(
-      Schema.Union([Schema.Struct({ a: optional(Int) }), Base, Derived, OldSchema.DateFromSelf])
+      Schema.Union([
+        Schema.Struct({ a: optional(Int) }),
+        Base,
+        Derived,
+        Schema.Date.annotate({ identifier: "DateFromSelf" })
+      ])
     )
     const all = [{ a: 1 }, new Base({ a: 1 }), new Derived({ a: 1, b: 2 }), new Date(5)]
     expect(all.map((value) => reloaded(codec, value))).toStrictEqual(all)

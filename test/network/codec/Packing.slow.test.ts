@@ -80,50 +80,53 @@ const keysOfDifference = (before: PersistentMap<unknown>, after: PersistentMap<u
 }
 
 describe("a packed map", () => {
-  it.each(kinds)("law: each version equals that of a map of objects, in content, digest and pages: $name", (kind) => {
-    const codec = mapCodec(kind.value)
-    const packer = new MapPacker(codec.values, 0)
-    FastCheck.assert(
-      FastCheck.property(script, (steps) => {
-        const pages = new MemoryPages()
-        let packed = PersistentMap.empty<unknown>()
-        let plain = packed
-        let series = {}
-        const versions = [[packed, plain] as const]
-        for (const [step, key, n] of steps) {
-          const draft = PersistentMap.draft(packed, series).packedBy(packer)
-          const keys = step === "fill" ? Array.from({ length: n % 400 }, (_, i) => `key ${i}`) : [key]
-          if (step === "set" || step === "fill") {
-            for (const [i, one] of keys.entries()) {
-              draft.set(one, kind.valueOf(n + i))
-              plain = plain.set(one, kind.valueOf(n + i))
+  it.each(kinds)(
+    "law: each version equals that of a map of objects, in content, digest and pages: $name",
+    async (kind) => {
+      const codec = mapCodec(kind.value)
+      const packer = new MapPacker(codec.values, 0)
+      await FastCheck.assert(
+        FastCheck.property(script, (steps) => {
+          const pages = new MemoryPages()
+          let packed = PersistentMap.empty<unknown>()
+          let plain = packed
+          let series = {}
+          const versions = [[packed, plain] as const]
+          for (const [step, key, n] of steps) {
+            const draft = PersistentMap.draft(packed, series).packedBy(packer)
+            const keys = step === "fill" ? Array.from({ length: n % 400 }, (_, i) => `key ${i}`) : [key]
+            if (step === "set" || step === "fill") {
+              for (const [i, one] of keys.entries()) {
+                draft.set(one, kind.valueOf(n + i))
+                plain = plain.set(one, kind.valueOf(n + i))
+              }
+            } else if (step === "delete") {
+              draft.delete(key)
+              plain = plain.delete(key)
             }
-          } else if (step === "delete") {
-            draft.delete(key)
-            plain = plain.delete(key)
+            packed = draft.finish()
+            if (step === "keep" || step === "reopen") {
+              series = {}
+              versions.push([packed, plain])
+            }
+            if (step === "reopen") packed = fromPages(codec, rootOf(codec, packed, pages), pages)
+            for (const one of [key, ...colliding, ...neighbours]) {
+              if (String(packed.get(one)) !== String(plain.get(one))) throw new Error(`another value for ${one}`)
+            }
           }
-          packed = draft.finish()
-          if (step === "keep" || step === "reopen") {
-            series = {}
-            versions.push([packed, plain])
+          const twin = mapCodec(kind.value) // it remembers no digests and no pages
+          for (const [one, other] of [...versions, [packed, plain] as const]) {
+            expect(one.size).toBe(other.size)
+            expect(JSON.stringify([...one])).toBe(JSON.stringify([...other]))
+            expect(digestOf(codec, one)).toBe(digestOf(twin, other))
+            expect(rootOf(codec, one)).toBe(rootOf(twin, other))
+            expect(keysOfDifference(one, packed)).toEqual(keysOfDifference(other, plain))
           }
-          if (step === "reopen") packed = fromPages(codec, rootOf(codec, packed, pages), pages)
-          for (const one of [key, ...colliding, ...neighbours]) {
-            if (String(packed.get(one)) !== String(plain.get(one))) throw new Error(`another value for ${one}`)
-          }
-        }
-        const twin = mapCodec(kind.value) // it remembers no digests and no pages
-        for (const [one, other] of [...versions, [packed, plain] as const]) {
-          expect(one.size).toBe(other.size)
-          expect(JSON.stringify([...one])).toBe(JSON.stringify([...other]))
-          expect(digestOf(codec, one)).toBe(digestOf(twin, other))
-          expect(rootOf(codec, one)).toBe(rootOf(twin, other))
-          expect(keysOfDifference(one, packed)).toEqual(keysOfDifference(other, plain))
-        }
-      }),
-      { seed: 1, numRuns: scaled(2, 10) }
-    )
-  })
+        }),
+        { seed: 1, numRuns: scaled(2, 10) }
+      )
+    }
+  )
 
   it("stays the same map if a draft writes what it already has", () => {
     const packer = new MapPacker(mapCodec(text).values, 0)

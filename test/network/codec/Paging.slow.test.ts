@@ -69,8 +69,8 @@ const large = (size: number): PersistentMap<string> =>
   PersistentMap.from(Array.from({ length: size }, (_, i) => [`key ${i}`, short(i)] as const))
 
 describe("a map in pages", () => {
-  it("law: a map that was written into pages and read back behaves like the original", () => {
-    FastCheck.assert(
+  it("law: a map that was written into pages and read back behaves like the original", async () => {
+    await FastCheck.assert(
       FastCheck.property(FastCheck.nat({ max: 1_500 }), script, (size, steps) => {
         const pages = new MemoryPages()
         let original = large(size)
@@ -181,8 +181,8 @@ describe("a map in pages", () => {
     expect(pages.pages.size).toBeGreaterThan(500)
   })
 
-  it("law: two maps that were read from pages differ in the same keys as the originals", () => {
-    FastCheck.assert(
+  it("law: two maps that were read from pages differ in the same keys as the originals", async () => {
+    await FastCheck.assert(
       FastCheck.property(FastCheck.nat({ max: 1_500 }), FastCheck.array(key, { maxLength: 20 }), (size, keys) => {
         const pages = new MemoryPages()
         const before = large(size)

@@ -3,18 +3,20 @@ import { expect, it } from "@effect/vitest"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as Codec from "synod/network/Codec"
+import { declaring } from "synod/network/codec/translation/declared"
 import * as SchemaChange from "synod/network/SchemaChange"
-import * as OldSchema from "../../old/Schema.js"
 
 const { Int } = Schema
 
 const entries = Schema.Record(Schema.String, Int)
-const Before = OldSchema.Struct({ a: Int }, entries)
-const After = OldSchema.Struct({ b: OldSchema.propertySignature(Int).pipe(OldSchema.fromKey("a")) }, entries)
+const Before = Schema.StructWithRest(Schema.Struct({ a: Int }), [entries])
+const WithB = Schema.StructWithRest(Schema.Struct({ b: Int }), [entries])
+const renaming = (schema) => declaring(Codec.fromSchema(schema), { renamed: { a: "b" } })
+const After = renaming(WithB)
 
 it("a field cannot get a name that an entry may have", () => {
   expect(SchemaChange.check(Before, After)).toMatchObject({ _tag: "Unsafe", differences: [{ path: "b" }] })
-  expect(SchemaChange.check(Schema.Chunk(Before), Schema.Chunk(After))._tag).toBe("Unsafe")
+  expect(SchemaChange.check(Schema.Chunk(Before), renaming(Schema.Chunk(WithB)))._tag).toBe("Unsafe")
   expect(SchemaChange.check(After, After)._tag).toBe("Safe")
 })
 

@@ -8,7 +8,6 @@ import * as Codec from "synod/network/Codec"
 import * as SchemaChange from "synod/network/SchemaChange"
 import { conform } from "../../../src/network/codec/conformance/conformance.js"
 import { nothing, Walk } from "../../../src/network/codec/conformance/Walk.js"
-import * as OldSchema from "../../old/Schema.js"
 
 const { Int, NullOr, suspend } = Schema
 
@@ -24,14 +23,16 @@ const nodeOf = (self: () => Any, more = {}) =>
     kids: Schema.Array(suspend(self))
   })
 
-/** Operators for which Effect derives the Type side, and what they make of a node. */
+/** Operators that need the Type side, and what they make of a node. */
 const operators: Record<string, readonly [(node: ReturnType<typeof nodeOf>) => Any, (value: object) => object]> = {
-  "rename": [(node) => OldSchema.rename(node, { a: "b" }), (value) => ({ b: 1, ...value })],
-  "rename twice": [
-    (node) => node.pipe(OldSchema.rename({ a: "b" }), OldSchema.rename({ b: "c" })),
-    (value) => ({ c: 1, ...value })
+  "encodeKeys": [
+    ({ fields: { a, ...others } }) => Schema.Struct({ b: a, ...others }).pipe(Schema.encodeKeys({ b: "a" })),
+    (value) => ({ b: 1, ...value })
   ],
-  "attachPropertySignature": [OldSchema.attachPropertySignature("k", "x"), (value) => ({ a: 1, k: "x", ...value })],
+  "tagDefaultOmit": [
+    ({ fields }) => Schema.Struct({ ...fields, k: Schema.tagDefaultOmit("x") }),
+    (value) => ({ a: 1, k: "x", ...value })
+  ],
   "transform": [
     (node) =>
       node.pipe(
@@ -73,7 +74,7 @@ describe("a recursive Schema", () => {
   it.each(Object.entries(unions))("law: %s is encoded in linear time, and tested at each level", (_, of) => {
     let visits = 0
     const List: Any = of(
-      Schema.Number.pipe(Schema.check(Schema.makeFilter((n) => ++visits > 0 && n >= 0))),
+      Schema.Number.check(Schema.makeFilter((n) => ++visits > 0 && n >= 0)),
       suspend(() => List)
     )
     const listOf = (last: number) =>

@@ -4,7 +4,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
-import * as FastCheck from "fast-check"
+import { omit } from "effect/Struct"
 import * as Choice from "../../../src/core/Choice.js"
 import * as Codec from "../../../src/network/Codec.js"
 import { bytesOf } from "../../../src/network/codec/bytes.js"
@@ -13,10 +13,8 @@ import * as Description from "../../../src/network/codec/description/description
 import { findingsOf } from "../../../src/network/codec/translation/relation.js"
 import { relate } from "../../../src/network/codec/translation/translation.js"
 import * as SchemaChange from "../../../src/network/SchemaChange.js"
-import * as OldArbitrary from "../../old/Arbitrary.js"
-import * as OldEither from "../../old/Either.js"
-import * as OldSchema from "../../old/Schema.js"
 import { scaled, sized } from "../../scale.js"
+import { samplesOf } from "./generated.js"
 import { type Edit, edit, Lost } from "./schemaEdits.js"
 
 const { Array: List, Int, Number, String, TaggedStruct, optional } = Schema
@@ -84,14 +82,14 @@ describe("SchemaChange: an old value keeps its meaning", () => {
 
   it("when classes, recursive parts and refinements change", () => {
     class Item extends Schema.TaggedClass<Item>()("Item", {
-      price: Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 10 })))
+      price: Int.check(Schema.isBetween({ minimum: 0, maximum: 10 }))
     }) {}
     class Item2 extends Schema.TaggedClass<Item2>()("Item", {
       count: Int.pipe(
         Schema.withDecodingDefaultType(Effect.succeed(1)),
         Schema.withConstructorDefault(Effect.succeed(1))
       ),
-      price: Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 99 })))
+      price: Int.check(Schema.isBetween({ minimum: 0, maximum: 99 }))
     }) {}
     const read = reread(List(Item), List(Item2), [new Item({ price: 3 })])
     assert.instanceOf(read[0], Item2)
@@ -189,9 +187,9 @@ describe("SchemaChange: a value that would change its meaning is refused", () =>
   it("only if a narrower type does not accept it", () => {
     const before = Schema.Struct({ size: Number, colour: String, name: String })
     const after = Schema.Struct({
-      size: Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 10 }))),
+      size: Int.check(Schema.isBetween({ minimum: 0, maximum: 10 })),
       colour: Schema.Literals(["red", "green"]),
-      name: String.pipe(Schema.check(Schema.isMaxLength(3)))
+      name: String.check(Schema.isMaxLength(3))
     })
     const good = { size: 3, colour: "green", name: "abc" }
     const lossOf = lossIn(before, after)
@@ -258,7 +256,7 @@ describe("SchemaChange: what a value loses at a node of another version", () => 
   })
 
   it("a field that the other node does not have, unless the field is undefined or has its default", () => {
-    const lossOf = lossIn(next.pipe(OldSchema.omit("serial")), old)
+    const lossOf = lossIn(next.mapFields(omit(["serial"])), old)
     assert.isUndefined(lossOf({ amount: 1, count: 7, note: undefined }))
     assert.strictEqual(
       lossOf({ amount: 1, count: 7, note: "a" })?.message,
@@ -488,9 +486,9 @@ describe("SchemaChange: random Schemas", () => {
       const toOld = SchemaChange.decoder(SchemaChange.describe(next), old, { lossless: true })
       const toNext = SchemaChange.decoder(SchemaChange.describe(old), next)
       const moved = values.flatMap((value) =>
-        OldEither.match(Result.try(() => move(value)), { onLeft: () => [], onRight: (one) => [one] })
+        Result.match(Result.try(() => move(value)), { onFailure: () => [], onSuccess: (one) => [one] })
       )
-      for (const value of [...moved, ...FastCheck.sample(OldArbitrary.make(after), { numRuns: 4, seed })]) {
+      for (const value of [...moved, ...samplesOf(after, 4, seed)]) {
         const bytes = Codec.encodeSync(next, value)
         const back = Result.flatMap(toOld, (decode) => Result.try(() => decode(new Codec.Reader(bytes))))
         const difference = lossOf?.(new Codec.Reader(bytes))

@@ -8,7 +8,6 @@ import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as Codec from "synod/network/Codec"
 import { conform } from "synod/network/codec/conformance/conformance"
 import { nothing, Walk } from "synod/network/codec/conformance/Walk"
-import * as OldSchema from "../../old/Schema.js"
 
 const stored = <A, I>(schema: Schema.Codec<A, I>, value: A): A =>
   conform(Codec.fromSchema(schema), value, nothing, new Walk("state"))
@@ -16,10 +15,13 @@ const stored = <A, I>(schema: Schema.Codec<A, I>, value: A): A =>
 const zoned = (year: number) =>
   DateTime.makeZonedUnsafe(new Date(`${year}-06-01T12:00:00Z`), { timeZone: "Africa/Monrovia" })
 
-it("a time whose offset has seconds is kept exactly, as on Effect 4, or refused with its path", () => {
+it("a time whose offset has seconds is kept exactly, or refused with its path", () => {
   const parsed = Option.getOrThrow(DateTime.makeZonedFromString(DateTime.formatIsoZoned(zoned(1970))))
   const isExact = DateTime.toEpochMillis(parsed) === DateTime.toEpochMillis(zoned(1970))
-  for (const born of [Schema.DateTimeZoned, OldSchema.DateTimeZonedFromSelf] as Array<Schema.Codec<DateTime.Zoned>>) {
+  for (const born of [
+    Schema.DateTimeZoned,
+    Schema.DateTimeZoned.annotate({ identifier: "DateTimeZonedFromSelf" })
+  ] as Array<Schema.Codec<DateTime.Zoned>>) {
     const early = () => DateTime.toEpochMillis(stored(Schema.Struct({ born }), { born: zoned(1970) }).born)
     if (isExact) expect(early()).toBe(DateTime.toEpochMillis(zoned(1970)))
     else expect(early).toThrow("state.born: it changes each time")

@@ -3,11 +3,14 @@ import * as Schema from "effect/Schema"
 import * as Codec from "synod/network/Codec"
 import { quickGuardOf } from "synod/network/codec/schema/unionCodec"
 import { astOf, guardOf } from "../../../src/network/codec/tree/Schemas.js"
-import * as OldSchema from "../../old/Schema.js"
 
 const { Array, Int, NullOr, Number, String, TaggedStruct, optional } = Schema
 
-const fields = Schema.Struct({ a: String, b: optional(Number), c: Schema.optionalKey(OldSchema.Literal(1, null)) })
+const fields = Schema.Struct({
+  a: String,
+  b: optional(Number),
+  c: Schema.optionalKey(Schema.Union([Schema.Literal(1), Schema.Null]))
+})
 const tagged = Schema.Union([TaggedStruct("A", { a: String }), TaggedStruct("B", { b: NullOr(Array(Number)) })])
 const plain = [
   fields,

@@ -10,21 +10,19 @@ import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import type { Choice } from "../../../src/core/Choice.js"
-import * as OldSchema from "../../old/Schema.js"
+import { optionOf } from "./containers.js"
 import { type Edit, Lost } from "./schemaEdits.js"
 
 const { Int, NullOr, TaggedStruct, brand, optional } = Schema
 
 type Any = Schema.Codec<unknown, unknown>
-/** The Schema itself, because the tree of Effect 4 has no brands. */
-const any = (schema: Schema.Codec<unknown, unknown>): Any => schema
 
 const lose = (): never => {
   throw new Lost()
 }
 const same = (value: unknown) => value
 const digit = (choice: Choice) => 1 + choice.below(9, "digit")
-const field = (value: unknown, name: string): unknown => (value as OldSchema.Record<string, unknown>)[name]
+const field = (value: unknown, name: string): unknown => (value as Record<string, unknown>)[name]
 
 type Schemas = readonly [Schema.Codec<unknown, unknown>, Schema.Codec<unknown, unknown>]
 const safe = ([before, after]: Schemas, value: Edit["value"] = digit, move = same): Edit => ({
@@ -73,7 +71,9 @@ const boxed = (inner: Schema.Codec<number, string>) =>
     Schema.decodeTo(Schema.Number, SchemaTransformation.transform({ decode: ({ n }) => n, encode: (n) => ({ n }) }))
   )
 const before = (millis: number) =>
-  OldSchema.DateFromSelf.pipe(Schema.check(Schema.isLessThanDate(new Date(millis), { identifier: "Past" })))
+  Schema.Date.annotate({ identifier: "DateFromSelf" }).check(
+    Schema.isLessThanDate(new Date(millis), { identifier: "Past" })
+  )
 const orZero = Int.pipe(
   Schema.withDecodingDefaultType(Effect.succeed(0)),
   Schema.withConstructorDefault(Effect.succeed(0))
@@ -90,12 +90,12 @@ const n = (choice: Choice) => ({ n: digit(choice) })
 const renamed = (value: unknown) => ({ m: field(value, "n") })
 const amounts = (choice: Choice) => ({ eur: digit(choice), usd: digit(choice) })
 
-export const leaves: Readonly<OldSchema.Record<string, Edit>> = {
+export const leaves: Readonly<Record<string, Edit>> = {
   "the same transformation": safe([unit("Seconds"), unit("Seconds")]),
   "a transformation that becomes nullable": safe([unit("Seconds"), NullOr(unit("Seconds"))]),
   "wider limits": safe([
-    Int.pipe(Schema.check(Schema.isBetween({ minimum: 1, maximum: 9 }))),
-    Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 99 })))
+    Int.check(Schema.isBetween({ minimum: 1, maximum: 9 })),
+    Int.check(Schema.isBetween({ minimum: 0, maximum: 99 }))
   ]),
   "a new brand": safe([Int, Int.pipe(brand("Euros"))]),
   "fields in another order": safe(
@@ -103,34 +103,34 @@ export const leaves: Readonly<OldSchema.Record<string, Edit>> = {
     amounts
   ),
   "a field with a default that keeps its key": safe(
-    [Schema.Struct({ n: orZero }), OldSchema.Struct({ m: orZero.pipe(OldSchema.fromKey("n")) })],
+    [Schema.Struct({ n: orZero }), Schema.Struct({ m: orZero }).pipe(Schema.encodeKeys({ m: "n" }))],
     n,
     renamed
   ),
   "a field that gets another key": safe([
-    OldSchema.Struct({ n: orZero.pipe(OldSchema.fromKey("a")) }),
+    Schema.Struct({ n: orZero }).pipe(Schema.encodeKeys({ n: "a" })),
     Schema.Struct({ n: orZero })
   ], n),
   "an optional field that is renamed": safe(
-    [Schema.Struct({ n: optional(Int) }), OldSchema.rename(Schema.Struct({ n: optional(Int) }), { n: "m" })],
+    [Schema.Struct({ n: optional(Int) }), Schema.Struct({ m: optional(Int) }).pipe(Schema.encodeKeys({ m: "n" }))],
     n,
     renamed
   ),
   "a field with a key that is renamed": safe(
     [
-      OldSchema.Struct({ n: orZero.pipe(OldSchema.fromKey("a")) }),
-      OldSchema.rename(OldSchema.Struct({ n: orZero.pipe(OldSchema.fromKey("a")) }), { n: "m" })
+      Schema.Struct({ n: orZero }).pipe(Schema.encodeKeys({ n: "a" })),
+      Schema.Struct({ m: orZero }).pipe(Schema.encodeKeys({ m: "a" }))
     ],
     n,
     renamed
   ),
   "keys that are widened": safe([Schema.Record(Schema.Literals(["eur", "usd"]), Int), sums], amounts),
-  "an entry that becomes a field": safe([sums, OldSchema.Struct({ eur: orZero }, sums)], amounts),
+  "an entry that becomes a field": safe([sums, Schema.StructWithRest(Schema.Struct({ eur: orZero }), [sums])], amounts),
   "another identifier": unsafe([unit("Seconds"), unit("Millis", 1_000)]),
   "a first identifier": unsafe([scaled(1), unit("Millis", 1_000)]),
   "another identifier after a filter": unsafe([
-    scaled(1).pipe(Schema.check(Schema.isGreaterThan(0, { identifier: "Seconds" }))),
-    scaled(1_000).pipe(Schema.check(Schema.isGreaterThan(0, { identifier: "Millis" })))
+    scaled(1).check(Schema.isGreaterThan(0, { identifier: "Seconds" })),
+    scaled(1_000).check(Schema.isGreaterThan(0, { identifier: "Millis" }))
   ]),
   "another identifier of a struct's transformation": unsafe([box("Metres"), box("Feet")], n),
   "another identifier of a union that becomes nullable": unsafe([level("Risk"), NullOr(level("Trust"))], () => "low"),
@@ -147,19 +147,19 @@ export const leaves: Readonly<OldSchema.Record<string, Edit>> = {
   "another brand of a transformation": unsafe([scaled(1).pipe(brand("Euros")), scaled(1).pipe(brand("Cents"))]),
   "another brand on the encoded side": unsafe([priced("Euros"), priced("Cents")]),
   "narrower limits": unsafe(
-    [Int, Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 5 })))],
+    [Int, Int.check(Schema.isBetween({ minimum: 0, maximum: 5 }))],
     digit,
     (value) => Number(value) <= 5 ? value : lose()
   ),
   "narrower limits of a transformation": unsafe(
-    [Schema.NumberFromString, Schema.NumberFromString.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 5 })))],
+    [Schema.NumberFromString, Schema.NumberFromString.check(Schema.isBetween({ minimum: 0, maximum: 5 }))],
     digit,
     (value) => Number(value) <= 5 ? value : lose()
   ),
   "a pattern that loses a flag": unsafe(
     [
-      Schema.String.pipe(Schema.check(Schema.isPattern(/^a/i))),
-      Schema.String.pipe(Schema.check(Schema.isPattern(/^a/)))
+      Schema.String.check(Schema.isPattern(/^a/i)),
+      Schema.String.check(Schema.isPattern(/^a/))
     ],
     (choice) => choice.below(2, "case") === 0 ? "A" : "a",
     (value) => value === "a" ? value : lose()
@@ -179,7 +179,7 @@ export const leaves: Readonly<OldSchema.Record<string, Edit>> = {
   "a name and a key that lead to different fields": unsafe(
     [
       Schema.Struct({ n: orZero }),
-      OldSchema.Struct({ m: orZero.pipe(OldSchema.fromKey("n")), n: orZero.pipe(OldSchema.fromKey("a")) })
+      Schema.Struct({ m: orZero, n: orZero }).pipe(Schema.encodeKeys({ m: "n", n: "a" }))
     ],
     n
   ),
@@ -208,34 +208,34 @@ const asField = (schema: Wrapper["schema"], others = {}): Wrapper => ({
 })
 const asOption = (schema: Wrapper["schema"]): Wrapper => ({ schema, wrap: Option.some, unwrap: Option.getOrThrow })
 
-export const wrappers: Readonly<OldSchema.Record<string, Wrapper>> = {
+export const wrappers: Readonly<Record<string, Wrapper>> = {
   Array: { schema: Schema.Array, wrap: (value) => [value], unwrap: ([value]: [unknown]) => value },
   Struct: asField((part) => Schema.Struct({ part })),
   Record: asField((value) => Schema.Record(Schema.String, value)),
   optional: asField((part) => Schema.Struct({ part: optional(part) })),
   "a sibling with a default": asField((part) => Schema.Struct({ part, count: orZero }), { count: 1 }),
-  fromKey: asField((part) =>
-    OldSchema.Struct({ part: OldSchema.propertySignature(part).pipe(OldSchema.fromKey("p")) })
-  ),
-  rename: asField((p) => OldSchema.rename(Schema.Struct({ p, count: orZero }), { p: "part" }), { count: 1 }),
+  encodeKeys: asField((part) => Schema.Struct({ part }).pipe(Schema.encodeKeys({ part: "p" }))),
+  rename: asField((part) => Schema.Struct({ part, count: orZero }).pipe(Schema.encodeKeys({ part: "p" })), {
+    count: 1
+  }),
   Union: asField((part) => Schema.Union([Debit, TaggedStruct("Held", { part })]), { _tag: "Held" }),
   suspend: asField((part) => {
-    const list: Any = any(Schema.Struct({ part, count: orZero, next: optional(Schema.suspend(() => list)) }))
+    const list: Any = Schema.Struct({ part, count: orZero, next: optional(Schema.suspend(() => list)) })
     return list
   }, { count: 1 }),
   "as Option": {
-    schema: (part) => Schema.Struct({ part: OldSchema.optionalWith(part, { as: "Option", exact: true }) }),
+    schema: (part) => Schema.Struct({ part: Schema.OptionFromOptionalKey(part) }),
     wrap: (part) => ({ part: Option.some(part) }),
     unwrap: ({ part }: { part: Option.Option<unknown> }) => Option.getOrThrow(part)
   },
   Class: {
     schema: (part) => class Held extends Schema.Class<Held>("Held")({ part }) {},
-    wrap: (part, Held) => Reflect.construct(Held as never, [{ part }, true]),
+    wrap: (part, Held) => Reflect.construct(Held as never, [{ part }, { disableChecks: true }]),
     unwrap: (value) => field(value, "part")
   },
   Option: asOption(Schema.Option),
-  OptionFromSelf: asOption(OldSchema.OptionFromSelf),
-  Either: {
+  OptionFromSelf: asOption(optionOf),
+  Result: {
     schema: (left) => Schema.Result(unit("Other"), left),
     wrap: Result.fail,
     unwrap: (value) => Option.getOrThrow(Result.getFailure(value))
@@ -251,7 +251,7 @@ export const wrappers: Readonly<OldSchema.Record<string, Wrapper>> = {
     unwrap: (map) => HashMap.getUnsafe(map, "key")
   },
   HashMapFromSelf: {
-    schema: (value) => OldSchema.HashMapFromSelf({ key: Schema.String, value }),
+    schema: (value) => Schema.HashMap(Schema.String, value).annotate({ identifier: "HashMapFromSelf" }),
     wrap: (value) => HashMap.make(["key", value]),
     unwrap: (map) => HashMap.getUnsafe(map, "key")
   },
@@ -259,7 +259,7 @@ export const wrappers: Readonly<OldSchema.Record<string, Wrapper>> = {
 }
 
 export const wrapped = (of: Edit, { schema, unwrap, wrap }: Wrapper): Edit => {
-  const [before, after] = [schema(any(of.before)), schema(any(of.after))]
+  const [before, after] = [schema(of.before), schema(of.after)]
   return {
     before,
     after,
@@ -278,7 +278,7 @@ export const mayFollow = (name: string, wrapper: string): boolean =>
     ? !name.includes("suspend")
     : !/HashMap|Chunk/.test(wrapper) || !/in rename|with a key that is renamed/.test(name)
 
-const pick = <A>(choice: Choice, all: Readonly<OldSchema.Record<string, A>>): readonly [string, A] =>
+const pick = <A>(choice: Choice, all: Readonly<Record<string, A>>): readonly [string, A] =>
   Object.entries(all)[choice.below(Object.keys(all).length, "one")]!
 
 /** A leaf in up to `depth` wrappers, and a name that lists them from the inside out. */

@@ -9,8 +9,6 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { Choice } from "../../../src/core/Choice.js"
-import * as OldEither from "../../old/Either.js"
-import * as OldSchema from "../../old/Schema.js"
 
 export interface Edit {
   readonly before: Schema.Codec<unknown, unknown>
@@ -55,7 +53,7 @@ const kept = (schema: Schema.Codec<unknown, unknown>, value: Edit["value"], afte
   losses: 0
 })
 
-const small = Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 50 })))
+const small = Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 50 }))
 
 /** A narrower type cannot represent some values. */
 const only = (
@@ -81,7 +79,7 @@ const leaves: ReadonlyArray<(kind: Kind) => Edit> = [
     kept(
       small,
       (choice) => choice.below(51, "small"),
-      Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 99 })))
+      Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 99 }))
     ),
   () => kept(Schema.Literals(["a", "b"]), (choice) => ["a", "b"][choice.below(2, "literal")], Schema.NonEmptyString),
   ({ lossy }) =>
@@ -89,7 +87,7 @@ const leaves: ReadonlyArray<(kind: Kind) => Edit> = [
       ? kept(Schema.Int.pipe(Schema.brand("Cents")), integer, Schema.Int)
       : only(
         Schema.Int,
-        Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: 50 }))),
+        Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: 50 })),
         integer,
         (value) => Number(value) >= 0 && Number(value) <= 50
       ),
@@ -127,8 +125,8 @@ const composites: ReadonlyArray<(kind: Kind) => Edit> = [
   (kind) => {
     const of = edit(kind)
     return {
-      before: OldSchema.OptionFromSelf(of.before),
-      after: OldSchema.OptionFromSelf(of.after),
+      before: Schema.Option(of.before).annotate({ identifier: "OptionFromSelf" }),
+      after: Schema.Option(of.after).annotate({ identifier: "OptionFromSelf" }),
       value: (choice) => choice.below(2, "option") === 0 ? Option.none() : Option.some(of.value(choice)),
       move: (value) => Option.map(value as Option.Option<unknown>, of.move),
       losses: of.losses
@@ -152,7 +150,7 @@ const composites: ReadonlyArray<(kind: Kind) => Edit> = [
       value: (choice) =>
         choice.below(2, "either") === 0 ? Result.fail(left.value(choice)) : Result.succeed(right.value(choice)),
       move: (value) =>
-        OldEither.mapBoth(value as Result.Result<unknown, unknown>, { onLeft: left.move, onRight: right.move }),
+        Result.mapBoth(value as Result.Result<unknown, unknown>, { onFailure: left.move, onSuccess: right.move }),
       losses: left.losses + right.losses
     }
   },
@@ -195,9 +193,9 @@ const instance = (kind: Kind): Edit => {
     after: After,
     value: (choice) => {
       const fields = { part: of.value(choice) }
-      return isClass ? new Before(fields, true) : fields
+      return isClass ? new Before(fields, { disableChecks: true }) : fields
     },
-    move: (value) => new After({ part: of.move((value as Before).part) }, true),
+    move: (value) => new After({ part: of.move((value as Before).part) }, { disableChecks: true }),
     losses: of.losses
   }
 }
@@ -251,7 +249,7 @@ const shuffled = <A>(choice: Choice, list: ReadonlyArray<A>): Array<A> => {
   return out
 }
 
-type Fields = Array<readonly [string, Schema.Struct.Field]>
+type Fields = Array<readonly [string, Schema.Top]>
 const structOf = (choice: Choice, fields: Fields, tag: string | undefined) => {
   const all = Object.fromEntries(shuffled(choice, fields)) as Record<string, Schema.Codec<unknown, unknown>>
   return tag === undefined ? Schema.Struct(all) : Schema.TaggedStruct(tag, all)

@@ -6,8 +6,7 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { Prng } from "synod/core/Prng"
-import * as OldList from "../../old/List.js"
-import * as OldSchema from "../../old/Schema.js"
+import { hashMapOf, listOf } from "./containers.js"
 
 type Any = Schema.Codec<unknown, unknown>
 
@@ -68,10 +67,10 @@ export const kindOf = (random: Prng, depth: number): Kind => {
   const key = () => pick(...keys)
   return pick(
     kind(Schema.Struct(fields), record),
-    kind(OldSchema.Data(Schema.Struct(fields) as never), (before, leaf) => (record(before, leaf) as object)),
+    kind(Schema.Struct(fields), record),
     kind(Schema.Array(of), (before, leaf) => items(cast(before, []), leaf)),
     kind(Schema.Chunk(of), (before, leaf) => Chunk.fromIterable(items(cast(before, []), leaf))),
-    kind(OldSchema.List(of), (before, leaf) => OldList.cons(next(undefined, leaf), cast(before, OldList.empty()))),
+    kind(listOf(of), (before, leaf) => [next(undefined, leaf), ...cast(before, [])]),
     kind(Schema.Tuple([of, other.schema]), (_, leaf) => [next(undefined, leaf), other.next(undefined, leaf)]),
     kind(Schema.NullOr(of), (before, leaf) => random.below(5) === 0 ? null : next(before ?? undefined, leaf)),
     kind(Schema.Option(of), (_, leaf) => Option.some(next(undefined, leaf))),
@@ -83,7 +82,7 @@ export const kindOf = (random: Prng, depth: number): Kind => {
     kind(Schema.HashSet(Schema.String), (before, leaf) => HashSet.add(cast(before, HashSet.empty()), leaf(key()))),
     kind(Box, (before, leaf) => {
       const { a, b } = record(before, leaf) as Box
-      // the constructor of Effect 4 refuses a field of another type, whatever its options
+      // the constructor refuses a field of another type, whatever its options
       return Object.assign(Object.create(pick(Box, Crate).prototype), { b, a })
     }),
     kind(Schema.Record(Schema.String, of), (before, leaf) => ({
@@ -94,8 +93,8 @@ export const kindOf = (random: Prng, depth: number): Kind => {
       const [all, at] = [new Map(cast<Map<string, unknown>>(before, new Map())), key()]
       return all.set(at, next(all.get(at), leaf))
     }),
-    ...[OldSchema.HashMap, OldSchema.HashMap, OldSchema.HashMapFromSelf].map((make) =>
-      kind(make({ key: Schema.String, value: of }), (before, leaf) => {
+    ...[Schema.HashMap, Schema.HashMap, hashMapOf].map((make) =>
+      kind(make(Schema.String, of), (before, leaf) => {
         const [all, at] = [cast(before, HashMap.empty<string, unknown>()), key()]
         return HashMap.set(all, at, next(Option.getOrUndefined(HashMap.get(all, at)), leaf))
       })

@@ -16,7 +16,6 @@ import * as ObservedRemoveSet from "synod/protocols/crdt/ObservedRemoveSet"
 import * as TwoPhaseSet from "synod/protocols/crdt/TwoPhaseSet"
 import { Encoder } from "../../../src/lab/checker/internal/space/Encoder.js"
 import { fromPlain, toPlain } from "../../../src/lab/checker/internal/space/plainValue.js"
-import * as OldSchema from "../../old/Schema.js"
 import { seedsTo } from "../../scale.js"
 import { growthOf } from "../work.js"
 
@@ -172,7 +171,10 @@ describe("a large value acts like a plain one", () => {
 
   it("for codecs", () => {
     const codec = Codec.fromSchema(
-      OldSchema.ReadonlyMapFromSelf({ key: Schema.Number, value: OldSchema.ReadonlySetFromSelf(Schema.Number) })
+      Schema.ReadonlyMap(
+        Schema.Number,
+        Schema.ReadonlySet(Schema.Number).annotate({ identifier: "ReadonlySetFromSelf" })
+      ).annotate({ identifier: "ReadonlyMapFromSelf" })
     )
     expect(Codec.encodeSync(codec, large)).toEqual(Codec.encodeSync(codec, plain))
   })

@@ -79,8 +79,8 @@ describe("rumours", () => {
     return { status, incarnation, accusers: accusers.toSorted() }
   }
 
-  it("have the same effect in any order and any number, and a lower incarnation revives no node", () => {
-    FastCheck.assert(FastCheck.property(FastCheck.array(rumour), FastCheck.array(rumour), (some, others) => {
+  it("have the same effect in any order and any number, and a lower incarnation revives no node", async () => {
+    await FastCheck.assert(FastCheck.property(FastCheck.array(rumour), FastCheck.array(rumour), (some, others) => {
       expect(after([...others, ...some, ...others])).toEqual(after([...some, ...others]))
     }))
     const down: Rumour = { node: first, status: "down", incarnation: 2, by: second }

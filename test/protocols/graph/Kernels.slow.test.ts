@@ -48,8 +48,11 @@ const shapes = {
 }
 
 describe.each(counts)("in %i parts", (count) => {
-  it("all kernels agree with their simple implementations on any graph", () => {
-    FastCheck.assert(FastCheck.property(graphs, (graph) => agree(graph, count)), { numRuns: scaled(30, 100), seed: 1 })
+  it("all kernels agree with their simple implementations on any graph", async () => {
+    await FastCheck.assert(FastCheck.property(graphs, (graph) => agree(graph, count)), {
+      numRuns: scaled(30, 100),
+      seed: 1
+    })
   })
 
   it.each(Object.entries(shapes))("and on %s", (_, graph) => agree(graph, count))

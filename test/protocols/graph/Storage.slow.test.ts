@@ -48,8 +48,8 @@ describe("rows", () => {
     expect([pairsOf(both), both.edges]).toEqual([["0-1", "1-0", "1-1"], 2])
   })
 
-  it("are unchanged after two transpositions", () => {
-    FastCheck.assert(
+  it("are unchanged after two transpositions", async () => {
+    await FastCheck.assert(
       FastCheck.property(graphs, ({ leaving, vertices }) => {
         expect(edgesOf(transposed(transposed(leaving, vertices), vertices))).toEqual(edgesOf(leaving))
       }),
@@ -68,8 +68,8 @@ describe("rows", () => {
 })
 
 describe("parts", () => {
-  it("contain each vertex and each edge once, for any number of parts", () => {
-    FastCheck.assert(
+  it("contain each vertex and each edge once, for any number of parts", async () => {
+    await FastCheck.assert(
       FastCheck.property(graphs, FastCheck.integer({ min: 1, max: 20 }), (graph, count) => {
         const parts = cut(graph, count)
         expect(parts.reduce((sum, { size }) => sum + size, 0)).toBe(graph.vertices)

@@ -295,8 +295,8 @@ const judge = (state: State): void => {
 }
 
 describe("the lock machine under any commands", () => {
-  it("keeps its invariants, answers a batch like single commands, and grants increasing tokens", () => {
-    FastCheck.assert(
+  it("keeps its invariants, answers a batch like single commands, and grants increasing tokens", async () => {
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(command, { maxLength: 60 }), (makes) => {
         const commands = makes.map((make, i) => make(i))
         const opened = ["p", "q", "r"].map((node): Command => ({ _tag: "Open", node, lease: 1 }))

@@ -19,8 +19,8 @@ describe("Configuration: laws", () => {
   const wins = (configuration: Configuration.Configuration) =>
     subsets.filter((set) => Quorum.vote(Configuration.quorum(configuration), (id) => set.includes(id)) === "Won")
 
-  it("consecutive configurations intersect, and the invariants of the lists hold", () => {
-    FastCheck.assert(FastCheck.property(FastCheck.array(command, { maxLength: 8 }), (commands) => {
+  it("consecutive configurations intersect, and the invariants of the lists hold", async () => {
+    await FastCheck.assert(FastCheck.property(FastCheck.array(command, { maxLength: 8 }), (commands) => {
       let configuration = Configuration.make([ids[0]!])
       for (const { changes, kind } of commands) {
         const result = kind === "simple"

@@ -12,13 +12,13 @@ import { tailFloor } from "synod/protocols/replication/Limits"
 import { Replicas } from "../replicas.js"
 
 describe("the length of a replicated log", () => {
-  it("after a snapshot is as long as both limits permit", () => {
+  it("after a snapshot is as long as both limits permit", async () => {
     const drawn = FastCheck.record({
       sizes: FastCheck.array(FastCheck.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 30 }),
       snapshotTail: FastCheck.nat(40),
       snapshotTailBytes: FastCheck.nat(120)
     })
-    FastCheck.assert(FastCheck.property(drawn, ({ sizes, snapshotTail, snapshotTailBytes }) => {
+    await FastCheck.assert(FastCheck.property(drawn, ({ sizes, snapshotTail, snapshotTailBytes }) => {
       let log = Log.empty<{ readonly term: number; readonly size: number }>()
       for (const size of sizes) log = log.append({ term: 1, size })
       const floor = tailFloor(log, log.last, { snapshotTail, snapshotTailBytes }, ({ size }) => size)

@@ -49,8 +49,8 @@ const recordsOf = (seeds: ReadonlyArray<number>): Uint8Array => {
 
 describe("sort kernels", () => {
   for (const name of names) {
-    it(`${name}: the kernel, its simple implementation and the engine agree, and the sum is unchanged`, () => {
-      FastCheck.assert(
+    it(`${name}: the kernel, its simple implementation and the engine agree, and the sum is unchanged`, async () => {
+      await FastCheck.assert(
         FastCheck.property(arrays, (raw) => {
           const [one, twin, engine] = [views[name](raw.slice()), views[name](raw.slice()), views[name](raw.slice())]
           const before = Radix.sumOf(one)
@@ -66,9 +66,9 @@ describe("sort kernels", () => {
     })
   }
 
-  it("the lowest bytes are skipped if the input is already in their order", () => {
+  it("the lowest bytes are skipped if the input is already in their order", async () => {
     const drawn = FastCheck.record({ seed: FastCheck.nat(), ordered: FastCheck.integer({ min: 1, max: 7 }) })
-    FastCheck.assert(FastCheck.property(drawn, ({ ordered, seed }) => {
+    await FastCheck.assert(FastCheck.property(drawn, ({ ordered, seed }) => {
       const random = Prng.make(seed)
       const bits = BigInt(ordered * 8)
       const numbers = BigUint64Array.from(
@@ -81,22 +81,22 @@ describe("sort kernels", () => {
     }))
   })
 
-  it("records are sorted by their keys, and equal records keep their order", () => {
+  it("records are sorted by their keys, and equal records keep their order", async () => {
     const seeds = FastCheck.array(FastCheck.integer({ min: 0, max: 15 }), { maxLength: 250 })
-    FastCheck.assert(FastCheck.property(seeds, (seeds) => {
+    await FastCheck.assert(FastCheck.property(seeds, (seeds) => {
       const sorted = Records.sort(recordsOf(seeds), { width: 100, key: 10 })
       const expected = seeds.map((seed, i) => [seed & 3, seed >> 2, i]).sort(([a, b], [c, d]) => a! - c! || b! - d!)
       assert.deepStrictEqual(seeds.map((_, i) => [3, 9, 99].map((at) => sorted[i * 100 + at]!)), expected)
     }))
   })
 
-  it("records: keys with an equal beginning are ordered by the rest of the key, and other bytes have no effect", () => {
+  it("records: keys with an equal beginning are ordered by the rest of the key, and other bytes have no effect", async () => {
     const drawn = FastCheck.record({
       seed: FastCheck.nat(),
       alike: FastCheck.nat(12),
       values: FastCheck.integer({ min: 1, max: 4 })
     })
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(drawn, ({ alike, seed, values }) => {
         const [random, width, key, count] = [Prng.make(seed), 20, 12, 1_500]
         const records = Uint8Array.from(
@@ -111,16 +111,16 @@ describe("sort kernels", () => {
     )
   })
 
-  it("a merge returns every value once, and equal values in the order of the runs", () => {
+  it("a merge returns every value once, and equal values in the order of the runs", async () => {
     const runs = FastCheck.array(FastCheck.array(FastCheck.integer({ min: 0, max: 9 })), { maxLength: 9 })
-    FastCheck.assert(FastCheck.property(runs, (runs) => {
+    await FastCheck.assert(FastCheck.property(runs, (runs) => {
       const marked = runs.map((run, i) => run.toSorted(ascending).map((value) => ({ value, run: i })))
       const merged = merge(marked, (a, b) => a.value - b.value)
       assert.deepStrictEqual(merged, marked.flat().sort((a, b) => a.value - b.value))
     }))
   })
 
-  it("elements of every kind are divided at the splitters, by key and then by position", () => {
+  it("elements of every kind are divided at the splitters, by key and then by position", async () => {
     const place = { split: FastCheck.nat(2), index: FastCheck.nat(2_600) }
     const drawn = FastCheck.record({
       raw: arrays,
@@ -129,7 +129,7 @@ describe("sort kernels", () => {
       first: FastCheck.record(place)
     })
     for (const name of [...names, "record100"] as const) {
-      FastCheck.assert(
+      await FastCheck.assert(
         FastCheck.property(drawn, ({ chosen, first, parts, raw }) => {
           const kind = Kinds.kinds[name]
           const bytes = name === "record100"

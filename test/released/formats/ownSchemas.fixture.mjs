@@ -27,7 +27,7 @@ const { describe, isDescribed } = await import(urlOf("network/SchemaChange.js"))
 
 /** A module without exports is a program, which an import would start. The inspector needs a browser. */
 const isLibrary = (path) =>
-  path.endsWith(".js") && !/^edition\/|\/inspector\/|\.e4\.js$/.test(path) &&
+  path.endsWith(".js") && !path.includes("/inspector/") &&
   /^export /m.test(readFileSync(join(folder, path), "utf8"))
 
 const isShape = (value) =>
@@ -49,7 +49,7 @@ const paths = readdirSync(folder, { recursive: true }).map((path) => path.replac
 for (const path of paths.filter(isLibrary).toSorted()) {
   // a file is known by its name alone, so that it can move to another folder
   const file = basename(path, ".js")
-  // a module may need vitest, or a package that this edition lacks. The test notices if a Schema is then missing.
+  // a module may need vitest, or a package that is not installed. The test notices if a Schema is then missing.
   const module = await import(urlOf(path)).catch(() => {})
   for (const [name, read] of Object.entries(module?.topLevel$ ?? {})) level.push([file, name, read()])
 }

@@ -1,4 +1,4 @@
-/** Generates a Schema with values and an edit, from a seed. Both editions get equivalent ones from their vocabulary. */
+/** Generates a Schema with values and an edit, from a seed. `recorded.json` depends on each draw. */
 import * as BigDecimal from "effect/BigDecimal"
 import * as Cause from "effect/Cause"
 import * as Chunk from "effect/Chunk"

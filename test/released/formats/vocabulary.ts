@@ -1,4 +1,4 @@
-/** Schemas and values in the words of Effect 3. The twin of this file has their equivalents in plain Effect 4. */
+/** The equivalents of the Schemas and values of Effect 3 from which `recorded.json` was made. Its seeds depend on their order. */
 import * as BigDecimal from "effect/BigDecimal"
 import * as Cause from "effect/Cause"
 import * as DateTime from "effect/DateTime"

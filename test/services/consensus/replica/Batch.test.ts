@@ -97,8 +97,8 @@ describe("batches", () => {
     expect(() => codec.decode(new Reader(writer.finish()))).toThrow("more commands than bytes")
   })
 
-  it("law: the key-value store applies a batch as it applies its commands one after the other", () => {
-    FastCheck.assert(
+  it("law: the key-value store applies a batch as it applies its commands one after the other", async () => {
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(FastCheck.array(command, { maxLength: 12 }), { maxLength: 6 }), (batches) => {
         let store = initial
         for (const batch of batches) {

@@ -110,12 +110,14 @@ const applied = (index: number, results: ReadonlyArray<string | Thrown>): Reply<
 const show = (outcome: Outcome<string>): string =>
   Exit.match(outcome, {
     onSuccess: (value) => value,
-    onFailure: (cause) =>
-      cause._tag === "Fail"
-        ? `${cause.error._tag} ${cause.error.reason}`
-        : cause._tag === "Die"
-        ? `defect ${String((cause.defect as Error).message)}`
-        : cause._tag
+    onFailure: ({ reasons }) =>
+      reasons.map((one) =>
+        one._tag === "Fail"
+          ? `${one.error._tag} ${one.error.reason}`
+          : one._tag === "Die"
+          ? `defect ${String((one.defect as Error).message)}`
+          : one._tag
+      ).join()
   })
 
 describe("a client whose leader limits the rate of writes", () => {

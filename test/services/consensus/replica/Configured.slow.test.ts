@@ -1,7 +1,7 @@
 /** Layers that take their options from Effect's `Config`. */
 import { PgClient } from "@effect/sql-pg"
 import { expect, it } from "@effect/vitest"
-import { Config, ConfigProvider, Duration, Effect, Layer, Option, Stream } from "effect"
+import { Config, ConfigProvider, Duration, Effect, Layer, Option, Schema, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
 import * as ActorMetrics from "synod/actor/ActorMetrics"
 import * as ActorSystem from "synod/actor/ActorSystem"
@@ -27,12 +27,10 @@ import * as Raft from "synod/services/Raft"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
-import * as OldConfig from "../../../old/Config.js"
-import * as OldConfigError from "../../../old/ConfigError.js"
 import { going } from "../../../virtualTime.js"
 import { refusedStorages } from "./clusterStorages.js"
 
-const options = { node: Config.String("NODE"), nodes: OldConfig.array(Config.String(), "NODES") }
+const options = { node: Config.String("NODE"), nodes: Config.Array(Schema.String, "NODES") }
 const environment = (node: string) =>
   Effect.provideService(
     ConfigProvider.ConfigProvider,
@@ -132,7 +130,7 @@ const refused: ReadonlyArray<
     "a sort",
     stranger,
     Layer.flatMap(
-      DistributedSort.layerConfig({ ...options, datasets: OldConfig.sync(Datasets.memory) }),
+      DistributedSort.layerConfig({ ...options, datasets: Config.succeed(Datasets.memory()) }),
       () => Layer.empty
     )
   ],
@@ -140,7 +138,7 @@ const refused: ReadonlyArray<
     "a graph",
     stranger,
     Layer.flatMap(
-      DistributedGraph.layerConfig({ ...options, graph: OldConfig.sync(() => Generators.path(3)) }),
+      DistributedGraph.layerConfig({ ...options, graph: Config.succeed(Generators.path(3)) }),
       () => Layer.empty
     )
   ],
@@ -210,7 +208,7 @@ it.effect.each(refused)(
   ([, reason, layer]) =>
     Effect.gen(function*() {
       const error = yield* Effect.flip(Effect.scoped(Layer.build(layer)))
-      expect(OldConfigError.isConfigError(error)).toBe(true)
+      expect(error).toBeInstanceOf(Config.ConfigError)
       expect(String(error)).toContain(reason)
     }).pipe(Effect.provide([Network.layerMemory(), Storage.layerMemory]), environment("b"))
 )

@@ -7,8 +7,7 @@ import * as FastCheck from "fast-check"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
 import { digestOf } from "synod/services/consensus/internal/replica/divergence/digest"
-import * as OldArbitrary from "../../../old/Arbitrary.js"
-import * as OldSchema from "../../../old/Schema.js"
+import { arbitraryOf } from "../../../network/codec/generated.js"
 import { scaled } from "../../../scale.js"
 
 const drained = <A>(codec: Codec.Codec<A>, value: A): { readonly digest: string; readonly pauses: number } => {
@@ -34,10 +33,9 @@ const schemas: { readonly [name: string]: Schema.Codec<unknown, unknown> } = {
   "a list": List(Int),
   "a tuple": Schema.Tuple([Int, List(String)]),
   "a record": Schema.Record(String, List(Int)),
-  "a struct with more": OldSchema.Struct(
-    { fixed: Int, free: Schema.optional(List(Int)) },
-    { key: String, value: Schema.Unknown }
-  ),
+  "a struct with more": Schema.StructWithRest(Schema.Struct({ fixed: Int, free: Schema.optional(List(Int)) }), [
+    Schema.Record(String, Schema.Unknown)
+  ]),
   "a map": Schema.ReadonlyMap(String, Schema.Struct({ count: Int, tags: Schema.ReadonlySet(String) })),
   "a union": NullOr(
     Schema.Union([
@@ -53,10 +51,10 @@ const schemas: { readonly [name: string]: Schema.Codec<unknown, unknown> } = {
 describe("the digest of a state", () => {
   it.each(Object.entries(schemas))(
     "law: %s: two values have equal digests if and only if their encodings are equal",
-    (_, schema) => {
+    async (_, schema) => {
       const codec = Codec.fromSchema(schema)
-      const value = OldArbitrary.make(Schema.toType(schema))
-      FastCheck.assert(
+      const value = arbitraryOf(Schema.toType(schema))
+      await FastCheck.assert(
         FastCheck.property(value, value, (a, b) => {
           const bytes = Codec.encodeSync(codec, a)
           expect(text(codec, Codec.decodeSync(codec, bytes))).toBe(text(codec, a))

@@ -4,7 +4,6 @@ import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
 import * as NodeId from "synod/core/NodeId"
-import * as OldLogger from "../../../old/Logger.js"
 import { sized } from "../../../scale.js"
 import type { Code } from "../../sums.js"
 import { cluster, names, until } from "../../sums.js"
@@ -17,8 +16,8 @@ const wrong: Code = { ...right, thirteen: 14 }
 const telling = <A, E, R>(story: Effect.Effect<A, E, R>): Effect.Effect<ReadonlyArray<string>, E, R> =>
   Effect.suspend(() => {
     const told: Array<string> = []
-    const logger = OldLogger.make(({ logLevel, message }) => {
-      if (logLevel._tag === "Error") told.push(String(message))
+    const logger = Logger.make(({ logLevel, message }) => {
+      if (logLevel === "Error") told.push(String(message))
     })
     return Effect.as(
       Effect.provide(going(story, 50), Logger.layer([logger])),

@@ -4,7 +4,6 @@ import { Cause, Effect, Redacted, Schema } from "effect"
 import { Batch } from "synod/services/consensus/internal/replica/batch"
 import { batched } from "synod/services/consensus/internal/replica/batchMachine"
 import { machine } from "synod/services/ReplicatedStateMachine"
-import * as OldSchema from "../../../old/Schema.js"
 import { foundation } from "../../foundations.js"
 import { going, quiet } from "../../support.js"
 
@@ -21,17 +20,19 @@ describe("a command", () => {
       kind * 2 ** 44
     ).result.executed === 1
   const list = Schema.Array(Schema.Natural)
-  const range = Schema.Struct({ from: Int, to: Int }).pipe(
-    Schema.check(Schema.makeFilter(({ from, to }) => from <= to))
-  )
+  const range = Schema.Struct({ from: Int, to: Int }).check(Schema.makeFilter(({ from, to }) => from <= to))
 
   it("fails for a filter of a number, a list, a struct or an opaque value", () => {
     expect([
       executes(Schema.Natural, 1, -30),
       executes(list, [1], [1, -30], 7),
-      executes(list.pipe(Schema.check(Schema.isMaxLength(1))), [1], [1, 2]),
+      executes(list.check(Schema.isMaxLength(1)), [1], [1, 2]),
       executes(range, { from: 1, to: 2 }, { from: 3, to: 2 }),
-      executes(OldSchema.RedactedFromSelf(Schema.Natural), Redacted.make(1), Redacted.make(-30))
+      executes(
+        Schema.Redacted(Schema.Natural).annotate({ identifier: "RedactedFromSelf" }),
+        Redacted.make(1),
+        Redacted.make(-30)
+      )
     ]).toEqual([false, false, false, false, false])
     expect(
       executes(
@@ -62,7 +63,7 @@ const upTo = (most: number) =>
   machine("total", {
     command: Int,
     result: Int,
-    state: Int.pipe(Schema.check(Schema.isLessThanOrEqualTo(most))),
+    state: Int.check(Schema.isLessThanOrEqualTo(most)),
     initial: 0,
     apply: (total, by) => [total + by, total + by]
   })

@@ -4,6 +4,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import * as Random from "effect/Random"
 import * as Scope from "effect/Scope"
 import * as Network from "synod/network/Network"
 import type { Change } from "synod/protocols/replication/Types"
@@ -11,7 +12,6 @@ import { KeyValue } from "synod/services/KeyValue"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
-import * as OldRandom from "../../../old/Random.js"
 import { seedsTo } from "../../../scale.js"
 import { going, id } from "../../support.js"
 
@@ -56,8 +56,9 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
     "the cluster serves after any change, made or refused: seed %i",
     (seed) =>
       going(Effect.gen(function*() {
-        const random = OldRandom.make(seed)
-        const pick = <A>(all: ArrayLike<A>) => Effect.map(random.nextIntBetween(0, all.length), (i) => all[i]!)
+        const random = yield* Random.withSeed(Random.Random, seed)
+        const pick = <A>(all: ArrayLike<A>) =>
+          Effect.sync(() => all[Math.floor(random.nextDoubleUnsafe() * all.length)]!)
         const [voters, dead] = yield* pick([["a", "y"], ["abc", "cy"], ["abcd", "dy"], ["abcde", "dey"]] as const)
         const { put, replica } = yield* cluster(algorithm, voters, "xy", dead)
         const next = new Set(voters)

@@ -16,7 +16,6 @@ import * as Raft from "synod/services/Raft"
 import type { Status } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
 import { StatusLog } from "../../../../src/services/consensus/internal/replica/status/logMessages.js"
-import * as OldLogger from "../../../old/Logger.js"
 import { going } from "../../support.js"
 
 /** Members that are started by name, and the lines that they log. */
@@ -28,8 +27,8 @@ const cluster = Effect.gen(function*() {
     )
   )
   const lines: Array<string> = []
-  const logger = OldLogger.make(({ logLevel, message }) => {
-    lines.push(`${logLevel.label} ${String(message)}`)
+  const logger = Logger.make(({ logLevel, message }) => {
+    lines.push(`${logLevel.toUpperCase()} ${String(message)}`)
   })
   const start = (node: string, nodes: ReadonlyArray<string>, joins = false) =>
     Effect.map(

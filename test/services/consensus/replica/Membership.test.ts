@@ -15,7 +15,6 @@ import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import type { Replica, Status } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
-import * as OldEffect from "../../../old/Effect.js"
 import { going, id, memoryCluster, names } from "../../support.js"
 
 const [a, b, c, d] = ["a", "b", "c", "d"].map(NodeId.make) as [
@@ -55,10 +54,7 @@ const cluster = (algorithm: Algorithm) =>
   })
 
 const until = (replica: AnyReplica, holds: (status: Status) => boolean) =>
-  OldEffect.iterate(undefined as Status | undefined, {
-    while: (status) => status === undefined || !holds(status),
-    body: () => Effect.andThen(Effect.sleep(10), replica.status)
-  }).pipe(Effect.map((status) => status!)) // it ends with one
+  Effect.repeat(Effect.delay(replica.status, 10), { until: holds })
 
 const rolesOf = ({ members }: Status) => members.map(({ node, role }) => `${node} ${role}`)
 

@@ -1,5 +1,6 @@
 /** Nodes that have restarted make exact digests, while the others already make lenient ones. */
 import { expect, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as NodeId from "synod/core/NodeId"
@@ -8,7 +9,6 @@ import { oversee, type Port } from "synod/services/consensus/internal/replica/di
 import { Report } from "synod/services/consensus/internal/replica/divergence/messages"
 import { Doubts } from "synod/services/consensus/internal/replica/outcomes/Doubts"
 import { machine, type Status } from "synod/services/ReplicatedStateMachine"
-import * as OldEffect from "../../../old/Effect.js"
 import { adjust } from "../../../virtualTime.js"
 
 const State = Schema.Struct({ note: Schema.optional(Schema.String) })
@@ -23,7 +23,7 @@ const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
 
 it.effect("exact digests that differ beside a lenient one cause another comparison, and no alarm", () =>
   Effect.gen(function*() {
-    const [clock, at] = [yield* OldEffect.clock, { revision: 1, version: 1, state: {} }]
+    const [clock, at] = [yield* Clock.Clock, { revision: 1, version: 1, state: {} }]
     const [sent, actions]: [Array<Report>, Array<string>] = [[], []]
     const port: Port<typeof State.Type> = {
       node: a,
@@ -39,7 +39,7 @@ it.effect("exact digests that differ beside a lenient one cause another comparis
       doubts: new Doubts(),
       halt: ({ detail }) => actions.push(detail),
       alarm: (text) => actions.push(text),
-      now: () => clock.unsafeCurrentTimeMillis()
+      now: () => clock.currentTimeMillisUnsafe()
     }
     const check = yield* oversee(notes, port)
     check.received(b, new Report(1, "earlier", "lenient digest", 1, 0))

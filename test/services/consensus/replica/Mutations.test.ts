@@ -7,7 +7,6 @@ import * as Codec from "synod/network/Codec"
 import { Batch } from "synod/services/consensus/internal/replica/batch"
 import { batched } from "synod/services/consensus/internal/replica/batchMachine"
 import { machine } from "synod/services/ReplicatedStateMachine"
-import * as OldSchema from "../../../old/Schema.js"
 import { foundation } from "../../foundations.js"
 import { going, quiet } from "../../support.js"
 
@@ -16,11 +15,11 @@ const { Int } = Schema
 class Item extends Schema.Class<Item>("Item")({ price: Int }) {}
 const State = Schema.Struct({
   list: Schema.mutable(Schema.Array(Int)),
-  map: OldSchema.MapFromSelf({ key: Int, value: Int }),
-  set: OldSchema.SetFromSelf(Int),
-  date: OldSchema.DateFromSelf,
-  option: OldSchema.OptionFromSelf(Schema.Struct({ n: Int })),
-  items: OldSchema.HashMapFromSelf({ key: Int, value: Item })
+  map: Schema.ReadonlyMap(Int, Int).annotate({ identifier: "ReadonlyMapFromSelf" }),
+  set: Schema.ReadonlySet(Int).annotate({ identifier: "ReadonlySetFromSelf" }),
+  date: Schema.Date.annotate({ identifier: "DateFromSelf" }),
+  option: Schema.Option(Schema.Struct({ n: Int })).annotate({ identifier: "OptionFromSelf" }),
+  items: Schema.HashMap(Int, Item).annotate({ identifier: "HashMapFromSelf" })
 })
 type State = typeof State.Type
 const stateOf = (n: number): State => ({
@@ -108,7 +107,7 @@ describe("code that is not in strict mode, whose writes to a frozen object do no
   const Totals = Schema.Struct({
     sum: Int,
     byName: Schema.Record(Schema.String, Int),
-    map: OldSchema.MapFromSelf({ key: Int, value: Schema.Struct({ n: Int }) })
+    map: Schema.ReadonlyMap(Int, Schema.Struct({ n: Int })).annotate({ identifier: "ReadonlyMapFromSelf" })
   })
   const after = (body: string) =>
     afterCommands(Totals, { sum: 0, byName: { old: 1 }, map: new Map([[0, { n: 0 }]]) }, sloppy(body), [1, 2])
@@ -132,7 +131,10 @@ describe("code that is not in strict mode, whose writes to a frozen object do no
 it("a write to a byte array of the state fails its command, and one to a copy does not", () => {
   const Bytes = Schema.Uint8Array
   const { revision, state } = afterCommands(
-    Schema.Struct({ bits: Bytes, files: OldSchema.MapFromSelf({ key: Int, value: Bytes }) }),
+    Schema.Struct({
+      bits: Bytes,
+      files: Schema.ReadonlyMap(Int, Bytes).annotate({ identifier: "ReadonlyMapFromSelf" })
+    }),
     { bits: new Uint8Array(2), files: new Map([[0, new Uint8Array(1)]]) },
     (before, n) => {
       if (n === 1) before.bits[0] = 1

@@ -70,7 +70,7 @@ describe("a machine with a migration, whose state is in pages", () => {
           open: (options) =>
             Effect.map(storage.open(options), (journal) => ({
               ...journal,
-              pages: Effect.tap(journal.pages!, (pages) => void (stats = pages.stats))
+              pages: Effect.tap(journal.pages!, (pages) => Effect.sync(() => stats = pages.stats))
             }))
         }))
       )

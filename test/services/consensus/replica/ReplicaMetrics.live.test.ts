@@ -1,6 +1,8 @@
 import { assert, it } from "@effect/vitest"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Metric from "effect/Metric"
 import { render } from "synod/cluster/http/prometheus"
 import * as Network from "synod/network/Network"
 import { nodeFamilies } from "synod/server/monitoring/metrics"
@@ -8,21 +10,15 @@ import * as ReplicaMetrics from "synod/services/consensus/ReplicaMetrics"
 import { KeyValue } from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
-import * as OldMetric from "../../../old/Metric.js"
-import * as OldMetricState from "../../../old/MetricState.js"
 import { temporary } from "../../../storage/support.js"
 import { quiet } from "../../support.js"
 
 /** The values of a metric by their tags. */
 const valuesOf = (name: string) =>
   new Map(
-    OldMetric.unsafeSnapshot().filter(({ metricKey }) => metricKey.name === name).map(({ metricKey, metricState }) => [
-      metricKey.tags.map(({ key, value }) => `${key}=${value}`).toSorted().join(),
-      OldMetricState.isGaugeState(metricState)
-        ? metricState.value
-        : OldMetricState.isCounterState(metricState)
-        ? metricState.count
-        : NaN
+    Metric.snapshotUnsafe(Context.empty()).filter(({ id }) => id === name).map(({ attributes, state, type }) => [
+      Object.entries(attributes ?? {}).map(([key, value]) => `${key}=${value}`).toSorted().join(),
+      type === "Gauge" ? state.value : type === "Counter" ? state.count : NaN
     ])
   )
 

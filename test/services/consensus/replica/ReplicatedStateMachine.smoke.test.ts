@@ -15,7 +15,6 @@ import * as KeyValue from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
-import * as OldCause from "../../../old/Cause.js"
 import { going, names } from "../../support.js"
 
 /** Accounts by Schemas: commands and results are unions, the state is a record. */
@@ -81,7 +80,7 @@ describe("ReplicatedStateMachine", () => {
       const [a, b] = replicas
       yield* a!.propose({ _tag: "Deposit", name: "alice", amount: 10 })
       const exit = yield* Effect.exit(b!.propose({ _tag: "Deposit", name: "alice", amount: -1 }))
-      const defect = Exit.isFailure(exit) ? Option.getOrThrow(OldCause.dieOption(exit.cause)) : undefined
+      const defect = Exit.isFailure(exit) ? exit.cause.reasons.find(Cause.isDieReason)?.defect : undefined
       expect(defect).toBeInstanceOf(ReplicatedStateMachine.ApplyFailed)
       expect((defect as Error).message).toBe("apply threw: Error: a deposit is not negative")
       for (const replica of replicas) {

@@ -2,8 +2,8 @@
 import { Context, Effect, Latch, Schema } from "effect"
 import { ReplicatedStateMachine, Storage } from "synod"
 import { expect } from "vitest"
-import * as OldLayer from "../../../old/Layer.js"
 import { it } from "../../../simulated.js"
+import { changing } from "../../layers.js"
 import { quiet } from "../../support.js"
 import { cluster, memory } from "./upgrade/upgrades.js"
 
@@ -29,7 +29,7 @@ for (const [closing, stopAfter] of [[3, 1], [10, 7], [30, 40]]) {
         const open = (whose) => Effect.tap(storage.open(whose), whose.journal === "sum" ? slowly : Effect.void)
         return Context.add(context, Storage.Storage, { ...storage, open })
       }
-      const nodes = yield* cluster("Raft", (node) => node === "c" ? OldLayer.map(ground(), slow) : ground())
+      const nodes = yield* cluster("Raft", (node) => node === "c" ? changing(ground(), slow) : ground())
       for (const node of ["a", "b", "c"]) yield* nodes.start(node, sum(node === "c" ? 100 : 1))
       yield* Effect.all([nodes.at("a").propose(1), isClosing.await, Effect.sleep(1_000 * stopAfter)])
       if (stopAfter > 5) expect((yield* nodes.at("c").status).role).toBe("stopped")

@@ -10,7 +10,6 @@ import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
-import * as OldSchema from "../../../old/Schema.js"
 import type { Algorithm } from "../../support.js"
 import { going } from "../../support.js"
 
@@ -26,7 +25,16 @@ describe.each(algorithms)("a machine over %s", (_, algorithm) => {
     "starts with the state %o, can return to it, and has it after a restart",
     (empty) =>
       going(Effect.gen(function*() {
-        const state = Schema.Union([OldSchema.Literal(0, "", false, null, "full"), Schema.Undefined])
+        const state = Schema.Union([
+          Schema.Union([
+            Schema.Literal(0),
+            Schema.Literal(""),
+            Schema.Literal(false),
+            Schema.Null,
+            Schema.Literal("full")
+          ]),
+          Schema.Undefined
+        ])
         const machine = ReplicatedStateMachine.machine("any", {
           command: state,
           result: state,

@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as HashMap from "effect/HashMap"
 import * as Layer from "effect/Layer"
+import * as Metric from "effect/Metric"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -26,8 +27,6 @@ import { Consensus, machine } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
 import { kindOf, observed } from "../../../network/codec/values.js"
 import { logged } from "../../../network/logged.js"
-import * as OldMetric from "../../../old/Metric.js"
-import * as OldMetricState from "../../../old/MetricState.js"
 import { inSoak, scaled } from "../../../scale.js"
 import { going } from "../../support.js"
 
@@ -104,9 +103,9 @@ const repeated = <A, E>(count: number, effect: Effect.Effect<A, E>) => Effect.re
 const whole = <S>(state: S): S => state
 
 /** The number of snapshots in this process. */
-const snapshots = Effect.map(OldMetric.snapshot, (all) => {
-  const state = all.find(({ metricKey }) => metricKey.name === "synod_snapshot_seconds")?.metricState
-  return OldMetricState.isHistogramState(state) ? state.count : 0
+const snapshots = Effect.map(Metric.snapshot, (all) => {
+  const found = all.find(({ id }) => id === "synod_snapshot_seconds")
+  return found?.type === "Histogram" ? found.state.count : 0
 })
 
 interface Link {

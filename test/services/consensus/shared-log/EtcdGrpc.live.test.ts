@@ -4,6 +4,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import * as Queue from "effect/Queue"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
@@ -30,7 +31,6 @@ import {
 import { direct, type Transport } from "../../../../src/services/consensus/internal/shared-log/etcd/transport.js"
 import { loopback } from "../../../network/certificates.js"
 import { logged } from "../../../network/logged.js"
-import * as OldStream from "../../../old/Stream.js"
 import { type EtcdServer, etcdServer, isInstalled } from "./etcdServer.js"
 import { readAll } from "./laws.js"
 
@@ -186,10 +186,10 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
       const options = { endpoints: proxy.url, timeout: "2 minutes" } as const
       const [log, other] = [yield* open(options, "all"), yield* open(options, "all")]
       yield* other.append([bytes("1")])
-      const news = yield* OldStream.toQueueOfElements(log.news, { capacity: 64 })
-      yield* news.take
+      const news = yield* Stream.toQueue(log.news, { capacity: 64 })
+      yield* Queue.take(news)
       yield* other.append([bytes("2")])
-      yield* Effect.repeat(news.take, { until: (exit) => Exit.isSuccess(exit) && exit.value === 2 })
+      yield* Effect.repeat(Queue.take(news), { until: (position) => position === 2 })
       yield* Effect.scoped(log.campaign("a"))
       expect(proxy.gateway).toBe(0)
     }))

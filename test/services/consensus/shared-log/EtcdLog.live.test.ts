@@ -1,11 +1,13 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Queue from "effect/Queue"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -15,11 +17,9 @@ import * as Net from "node:net"
 import { SharedLog } from "synod/services/consensus/SharedLog"
 import type { LogError } from "synod/services/consensus/SharedLogError"
 import * as EtcdLog from "synod/services/EtcdLog"
+import * as Clocks from "synod/time/Clocks"
 import { loopback } from "../../../network/certificates.js"
 import { freePort } from "../../../network/support.js"
-import * as OldClock from "../../../old/Clock.js"
-import * as OldEffect from "../../../old/Effect.js"
-import * as OldStream from "../../../old/Stream.js"
 import { inSoak, sized } from "../../../scale.js"
 import { type EtcdServer, etcdServer, isInstalled } from "./etcdServer.js"
 import { laws, readAll } from "./laws.js"
@@ -150,14 +150,15 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
 
   it.live("a busy writer leaves out news, and reports its last batch afterwards", () =>
     Effect.gen(function*() {
-      const stopped = OldClock.make() // so every append comes shortly after the first one
-      stopped.unsafeCurrentTimeNanos = () => 0n
-      const log = yield* OldEffect.withClock(open({ endpoints: shared.url }, "busy"), stopped)
+      const real = Clock.Clock.defaultValue()
+      // so every append comes shortly after the first one
+      const stopped = Clocks.make(() => real.currentTimeMillisUnsafe(), () => 0n, (time) => real.sleep(time))
+      const log = yield* Effect.provideService(open({ endpoints: shared.url }, "busy"), Clock.Clock, stopped)
       const other = yield* open({ endpoints: shared.url }, "busy")
       yield* log.append([bytes("1")])
-      const news = yield* OldStream.toQueueOfElements(other.news, { capacity: 64 })
+      const news = yield* Stream.toQueue(other.news, { capacity: 64 })
       // the keys before and after its own are two watches, and each begins with the head
-      expect([yield* news.take, yield* news.take]).toEqual([Exit.succeed(1), Exit.succeed(1)])
+      expect([yield* Queue.take(news), yield* Queue.take(news)]).toEqual([1, 1])
       const revisionOf = (name: string) =>
         Effect.promise(async () => {
           const body = JSON.stringify({ key: btoa(`synod/busy/${name}`), range_end: btoa(`synod/busy/${name}~`) })
@@ -166,7 +167,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
           return Number(kvs[0]!.mod_revision)
         })
       yield* log.append([bytes("2")])
-      expect(yield* news.take).toEqual(Exit.succeed(2))
+      expect(yield* Queue.take(news)).toBe(2)
       expect(yield* revisionOf("news")).toBeGreaterThan(yield* revisionOf("head"))
     }))
 

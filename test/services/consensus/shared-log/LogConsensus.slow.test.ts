@@ -41,7 +41,8 @@ describe("LogConsensus", () => {
       const watched = (log: SharedLog.Log): SharedLog.Log =>
         log.name !== commands ? log : {
           ...log,
-          read: (after, limit) => Effect.tap(log.read(after, limit), ({ entries }) => void pages.push(entries.length))
+          read: (after, limit) =>
+            Effect.tap(log.read(after, limit), ({ entries }) => Effect.sync(() => pages.push(entries.length)))
         }
       const own = engine.connect("c")
       const watching = Layer.succeed(SharedLog.SharedLog, {

@@ -50,7 +50,8 @@ it.effect("the repetitions of a command do not pile up while the engine is pause
       let appends = 0
       const counted = (log: SharedLog.Log): SharedLog.Log => ({
         ...log,
-        append: (entries) => Effect.tap(log.append(entries), () => log.name.includes("commands") && appends++)
+        append: (entries) =>
+          Effect.tap(log.append(entries), () => Effect.sync(() => log.name.includes("commands") && appends++))
       })
       const { stores } = yield* logCluster((node) => {
         const logs = engine.connect(node)

@@ -3,16 +3,15 @@ import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as TestClock from "effect/testing/TestClock"
+import { sqlError } from "synod/postgres/client"
 import * as Notifications from "synod/services/consensus/internal/shared-log/postgres/notifications"
-import * as OldLogger from "../../../old/Logger.js"
-import * as OldSqlError from "../../../old/sql/SqlError.js"
 
 it.effect("a client that cannot listen warns once, and tries again", () =>
   Effect.gen(function*() {
     let attempts = 0
-    const listen = () => Effect.suspend(() => new OldSqlError.SqlError({ cause: new Error(`refusal ${++attempts}`) }))
+    const listen = () => Effect.suspend(() => Effect.fail(sqlError(`refusal ${++attempts}`)))
     const lines: Array<string> = []
-    const logger = OldLogger.make(({ logLevel, message }) => lines.push(`${logLevel.label} ${String(message)}`))
+    const logger = Logger.make(({ logLevel, message }) => lines.push(`${logLevel.toUpperCase()} ${String(message)}`))
     yield* Effect.provide(
       Notifications.make({ listen, run: () => Effect.succeed([]) }, "news"),
       Logger.layer([logger], { mergeWithExisting: true })

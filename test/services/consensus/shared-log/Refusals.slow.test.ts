@@ -19,7 +19,6 @@ import * as LogConsensus from "synod/services/LogConsensus"
 import { ownVersion } from "../../../../src/network/internal/version.js"
 import { encodeNote } from "../../../../src/services/consensus/internal/shared-log/notes.js"
 import { logged } from "../../../network/logged.js"
-import * as OldEffect from "../../../old/Effect.js"
 import { seedsTo } from "../../../scale.js"
 import { id, quiet } from "../../support.js"
 
@@ -96,7 +95,7 @@ const logOf = (engine: Engine, part: string) =>
 /** Repeats a check for a minute of virtual time. */
 const eventually = <A, E, R>(what: string, check: Effect.Effect<A, E, R>, holds: (found: A) => boolean = () => true) =>
   Effect.retry(Effect.filterOrFail(check, holds), Schedule.upTo(Schedule.spaced(500), { duration: "1 minute" })).pipe(
-    OldEffect.orDieWith((error) => new Error(`never again: ${what} (${String(error)})`))
+    Effect.catch((error) => Effect.die(new Error(`never again: ${what} (${String(error)})`)))
   )
 
 const run = <A, E>(test: Effect.Effect<A, E, Network.Network | Scope.Scope>, seed = 1) =>

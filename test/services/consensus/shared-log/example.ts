@@ -1,6 +1,6 @@
 import { programOf } from "../../../program.js"
 
-/** Runs the example of the package for Effect 4. */
+/** Returns the arguments with which Node.js runs an example. */
 export const example = async (name: string): Promise<Array<string>> => [
   await programOf(new URL(`../../../../examples/${name}.ts`, import.meta.url))
 ]

@@ -299,7 +299,7 @@ export const laws = (
             // the other candidate sent its request at the same time, so the engine has answered it before all of these
             yield* Effect.repeat(log.head, { times: 9 })
             expect(leaders).toBe(1)
-            expect(Option.isNone(yield* Effect.sync(() => Option.fromUndefinedOr(isLost.pollUnsafe())))).toBe(true)
+            expect(isLost.pollUnsafe()).toBeUndefined()
             leaders--
           }))
         yield* Effect.all([lead(a, "a"), lead(b, "b")], { concurrency: "unbounded" })

@@ -30,7 +30,7 @@ import { scaled } from "../../../../scale.js"
 
 const f = FastCheck
 const index = f.oneof(f.nat({ max: 300 }), f.nat({ max: 2 ** 40 }))
-const text = f.oneof(f.string(), f.fullUnicodeString(), f.constant("\ud800"))
+const text = f.oneof(f.string(), f.string({ unit: "binary" }), f.constant("\ud800"))
 const bytes = f.uint8Array({ maxLength: 40 })
 const node = f.constantFrom("a", "node-2", "ü").map(NodeId.make)
 const tagged = <T extends string>(tag: T) => f.constant(tag)
@@ -185,8 +185,8 @@ const alike = (value: unknown): string =>
 
 describe("codecs of the services", () => {
   for (const [name, codec, values] of suites) {
-    it(`law: decode(encode(x)) is x: ${name}`, () => {
-      f.assert(
+    it(`law: decode(encode(x)) is x: ${name}`, async () => {
+      await f.assert(
         f.property(values, (value) => {
           expect(alike(decodeSync(codec, encodeSync(codec, value)))).toBe(alike(value))
         }),
@@ -194,8 +194,8 @@ describe("codecs of the services", () => {
       )
     })
 
-    it(`law: any other bytes decode to a value or throw a CodecError, in finite time: ${name}`, () => {
-      f.assert(
+    it(`law: any other bytes decode to a value or throw a CodecError, in finite time: ${name}`, async () => {
+      await f.assert(
         f.property(values, f.nat(), f.nat({ max: 255 }), f.nat(), (value, at, byte, cut) => {
           const encoded = encodeSync(codec, value)
           if (encoded.length === 0) return
@@ -211,10 +211,10 @@ describe("codecs of the services", () => {
     })
   }
 
-  it("law: an image is decoded completely: state, revision, version, and sessions in their order", () => {
+  it("law: an image is decoded completely: state, revision, version, and sessions in their order", async () => {
     const machine = batched({ name: "kv", ...definition, version: 300 })
     const table = f.array(f.tuple(index, f.array(f.tuple(index, results))))
-    f.assert(
+    await f.assert(
       f.property(store, index, f.integer({ min: 1, max: 300 }), table, (state, revision, version, table) => {
         const sessions = table.map(([id, kept]) => ({
           id,
@@ -231,8 +231,8 @@ describe("codecs of the services", () => {
     )
   })
 
-  it("law: equal states have equal images, for any history", () => {
-    f.assert(
+  it("law: equal states have equal images, for any history", async () => {
+    await f.assert(
       f.property(store, (state) => {
         const again = PersistentMap.from([...state].toReversed())
         expect(encodeSync(definition.state, again)).toEqual(encodeSync(definition.state, state))

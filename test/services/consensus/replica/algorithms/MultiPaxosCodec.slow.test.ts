@@ -133,8 +133,8 @@ const suites: ReadonlyArray<readonly [string, Codec<unknown>, FastCheck.Arbitrar
 ]
 
 describe("codecs of Multi-Paxos", () => {
-  it.each(suites)("law: decode(encode(x)) is x: %s", (_, codec, values) => {
-    f.assert(
+  it.each(suites)("law: decode(encode(x)) is x: %s", async (_, codec, values) => {
+    await f.assert(
       f.property(values, (value) => {
         expect(Canonical.encode(decodeSync(codec, encodeSync(codec, value)))).toBe(Canonical.encode(value))
       }),
@@ -144,8 +144,8 @@ describe("codecs of Multi-Paxos", () => {
 
   it.each(suites)(
     "law: any other bytes decode to a value or throw a CodecError, in finite time: %s",
-    (_, codec, values) => {
-      f.assert(
+    async (_, codec, values) => {
+      await f.assert(
         f.property(values, f.nat(), f.nat({ max: 255 }), f.nat(), (value, at, byte, cut) => {
           const encoded = encodeSync(codec, value)
           encoded[at % encoded.length] = byte

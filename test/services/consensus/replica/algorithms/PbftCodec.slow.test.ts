@@ -118,8 +118,8 @@ const durable: f.Arbitrary<Types.Durable<string>> = f.record({
 })
 
 const holds = <A>(name: string, codec: Codec<A>, values: f.Arbitrary<A>, numRuns: number): void => {
-  it(`law: decode(encode(x)) is x: ${name}`, () => {
-    f.assert(
+  it(`law: decode(encode(x)) is x: ${name}`, async () => {
+    await f.assert(
       f.property(values, (value) => {
         expect(Canonical.encode(decodeSync(codec, encodeSync(codec, value)))).toBe(Canonical.encode(value))
       }),
@@ -127,8 +127,8 @@ const holds = <A>(name: string, codec: Codec<A>, values: f.Arbitrary<A>, numRuns
     )
   })
 
-  it(`law: a truncated encoding throws a CodecError, and one with a changed byte decodes to a value or throws it: ${name}`, () => {
-    f.assert(
+  it(`law: a truncated encoding throws a CodecError, and one with a changed byte decodes to a value or throws it: ${name}`, async () => {
+    await f.assert(
       f.property(values, f.nat(), f.nat({ max: 255 }), (value, at, byte) => {
         const encoded = encodeSync(codec, value)
         expect(() => decodeSync(codec, encoded.subarray(0, at % encoded.length))).toThrow(CodecError)

@@ -2,7 +2,6 @@
 import { Clock, Effect, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod"
 import { expect } from "vitest"
-import * as OldEffect from "../../../../old/Effect.js"
 import { foundations, storyOn } from "../upgrade/mixedClusters.js"
 
 const [story, { members }] = [storyOn("PBFT"), foundations.PBFT]
@@ -63,9 +62,9 @@ const bytesIn = ({ message }) => {
 const throughputOf = (nodes, command, millisOf) =>
   Effect.gen(function*() {
     yield* nodes.startAll(() => counter)
-    const [clock, freeAt] = [yield* OldEffect.clock, {}]
+    const [clock, freeAt] = [yield* Clock.Clock, {}]
     nodes.link.delay = (from, to, message) => {
-      const now = clock.unsafeCurrentTimeMillis()
+      const now = clock.currentTimeMillisUnsafe()
       return (freeAt[from + to] = Math.max(freeAt[from + to] ?? 0, now) + millisOf(message)) - now
     }
     let done = 0

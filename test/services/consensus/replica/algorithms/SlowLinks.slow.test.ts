@@ -1,9 +1,8 @@
 /** Over slow links, a cluster works only if it sends few copies of each large message, and waits for them. */
-import { Duration, Effect, Fiber, Schema } from "effect"
+import { Clock, Duration, Effect, Fiber, Schema } from "effect"
 import { ReplicatedStateMachine } from "synod"
 import { Shared } from "synod/node/internal/Incarnation"
 import { expect, vi } from "vitest"
-import * as OldEffect from "../../../../old/Effect.js"
 import { foundations, storyOn } from "../upgrade/mixedClusters.js"
 
 const texts = ReplicatedStateMachine.machine("texts", {
@@ -41,7 +40,7 @@ const cases = Object.entries({
 for (const [foundation, what, bytes] of cases) {
   storyOn(foundation)(`a member gets ${what} over links that carry 50 kB a second`, function*(nodes) {
     yield* nodes.startAll(() => texts)
-    const [{ leader }, clock, freeAt] = [yield* nodes.at("a").status, yield* OldEffect.clock, {}]
+    const [{ leader }, clock, freeAt] = [yield* nodes.at("a").status, yield* Clock.Clock, {}]
     const slow = foundations[foundation].members.findLast((node) => node !== leader)
     nodes.link.delay = (from, to) => from === slow || to === slow ? Infinity : 0
     for (let i = 0; i < 40; i++) yield* nodes.at(leader).propose(i < 6 ? String(i).repeat(bytes / 6) : "small")
@@ -53,7 +52,7 @@ for (const [foundation, what, bytes] of cases) {
     }
     nodes.link.delay = (from, to, message) => {
       if (to !== slow) return 0
-      const now = clock.unsafeCurrentTimeMillis()
+      const now = clock.currentTimeMillisUnsafe()
       return Math.ceil((freeAt[from] = Math.max(freeAt[from] ?? 0, now) + bytesIn(message) / 50) - now)
     }
     const countAt = (node) => nodes.at(node).read((all) => all.length, { timeout: 100_000 })
@@ -63,10 +62,10 @@ for (const [foundation, what, bytes] of cases) {
 
 /** Gives all links a rate in kB a second. Each message takes at least a millisecond, which keeps their order. */
 const slowDown = (nodes, rate) =>
-  Effect.map(OldEffect.clock, (clock) => {
+  Effect.map(Clock.Clock, (clock) => {
     const [freeAt, sent] = [{}, { bytes: 0 }]
     nodes.link.delay = (from, to, message) => {
-      const [now, bytes] = [clock.unsafeCurrentTimeMillis(), bytesIn(message)]
+      const [now, bytes] = [clock.currentTimeMillisUnsafe(), bytesIn(message)]
       sent.bytes += bytes
       return Math.ceil((freeAt[from + to] = Math.max(freeAt[from + to] ?? 0, now) + 1 + bytes / rate) - now)
     }
@@ -148,10 +147,10 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
 
   for (const fate of ["lost", "delivered later"]) {
     story(`short partitions of leaders, whose messages are ${fate}, do not lengthen the timeout`, function*(nodes) {
-      const [clock, cut, lastAt] = [yield* OldEffect.clock, { node: "", until: 0 }, {}]
+      const [clock, cut, lastAt] = [yield* Clock.Clock, { node: "", until: 0 }, {}]
       yield* nodes.startAll(() => texts)
       nodes.link.delay = (from, to) => {
-        const now = clock.unsafeCurrentTimeMillis()
+        const now = clock.currentTimeMillisUnsafe()
         const isCut = now < cut.until && [from, to].includes(cut.node)
         if (isCut && fate === "lost") return Infinity
         return (lastAt[from + to] = Math.max(lastAt[from + to] ?? 0, isCut ? cut.until : now) + 1) - now
@@ -163,9 +162,9 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
       }
       for (let i = 0; i < 4; i++) {
         const { leader } = yield* Effect.delay(statusAt(nodes, "a"), 2_000)
-        Object.assign(cut, { node: leader, until: clock.unsafeCurrentTimeMillis() + (fate === "lost" ? 8_000 : 4_000) })
+        Object.assign(cut, { node: leader, until: clock.currentTimeMillisUnsafe() + (fate === "lost" ? 8_000 : 4_000) })
         const call = nodes.at(leader === "a" ? "b" : "a").propose("-", { timeout: 2_000 })
-        yield* Effect.all([call, Effect.sleep(cut.until - clock.unsafeCurrentTimeMillis() + 3_000)], { concurrency: 2 })
+        yield* Effect.all([call, Effect.sleep(cut.until - clock.currentTimeMillisUnsafe() + 3_000)], { concurrency: 2 })
       }
       expect(yield* Effect.delay(failover(nodes), 2_000)).toBeLessThan(1_500)
     })
@@ -203,9 +202,9 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   story("a leader appends a large command once, although its followers are slow to store it", function*(nodes) {
     yield* Effect.andThen(nodes.startAll(() => texts), digestsOfStart)
     const { commitIndex, leader } = yield* statusAt(nodes, "a")
-    const clock = yield* OldEffect.clock
-    const until = clock.unsafeCurrentTimeMillis() + 3_000
-    const isHeld = ({ match }) => match > commitIndex && clock.unsafeCurrentTimeMillis() < until
+    const clock = yield* Clock.Clock
+    const until = clock.currentTimeMillisUnsafe() + 3_000
+    const isHeld = ({ match }) => match > commitIndex && clock.currentTimeMillisUnsafe() < until
     nodes.link.delay = (_, __, message) => isHeld(message) ? Infinity : 0
     yield* Effect.andThen(nodes.at(leader).propose("-".repeat(10_000)), Effect.sleep(500))
     expect((yield* statusAt(nodes, "a")).commitIndex).toBe(commitIndex + 1)

@@ -83,7 +83,8 @@ it.live("a copy that starts again does not use the folder that is being deleted"
     const { engine } = DiskMap
     const host = new DiskHost({
       ...engine,
-      open: (directory: string) => Effect.tap(engine.open(directory), () => opened.push(path.basename(directory)))
+      open: (directory: string) =>
+        Effect.tap(engine.open(directory), () => Effect.sync(() => opened.push(path.basename(directory))))
     })
     yield* host.open({ folder, recovered: { incarnation: 1 } } as Journal, "a")
     yield* giveUpCopy(host)

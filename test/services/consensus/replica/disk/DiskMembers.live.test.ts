@@ -1,6 +1,6 @@
 /** Members with states on disk: what a start keeps, who can join, and how their data are compared. */
 import { assert, describe, it } from "@effect/vitest"
-import type * as Clock from "effect/Clock"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -20,8 +20,7 @@ import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Raft from "synod/services/Raft"
 import { Consensus } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
-import * as OldClock from "../../../../old/Clock.js"
-import * as OldEffect from "../../../../old/Effect.js"
+import * as Clocks from "synod/time/Clocks"
 import { inSoak } from "../../../../scale.js"
 import { temporary } from "../../../../storage/support.js"
 import type { Algorithm } from "../../../support.js"
@@ -159,16 +158,12 @@ describe("a new member of a cluster of one", () => {
 
 /** A clock that runs faster, because the members compare their data only every ten seconds. */
 const faster = (factor: number): Clock.Clock => {
-  const real = Effect.runSync(OldEffect.clock)
-  const nanos = () => real.unsafeCurrentTimeNanos() * BigInt(factor)
-  return {
-    [OldClock.ClockTypeId]: OldClock.ClockTypeId,
-    unsafeCurrentTimeMillis: () => real.unsafeCurrentTimeMillis() * factor,
-    currentTimeMillis: Effect.sync(() => real.unsafeCurrentTimeMillis() * factor),
-    unsafeCurrentTimeNanos: nanos,
-    currentTimeNanos: Effect.sync(nanos),
-    sleep: (duration) => real.sleep(Duration.divideUnsafe(duration, factor))
-  }
+  const real = Clock.Clock.defaultValue()
+  return Clocks.make(
+    () => real.currentTimeMillisUnsafe() * factor,
+    () => real.monotonicTimeNanosUnsafe() * BigInt(factor),
+    (duration) => real.sleep(Duration.divideUnsafe(duration, factor))
+  )
 }
 
 it.live("a member whose data differ from those of the majority stops, while commands continue", () =>
@@ -186,7 +181,7 @@ it.live("a member whose data differ from those of the majority stops, while comm
       Effect.map(c!.status, ({ problem }) => problem?.startsWith("its state differs") === true)
     ))
     assert.strictEqual(yield* b!.read((map) => map.size), count)
-  })).pipe(OldEffect.withClock(faster(10))))
+  })).pipe(Effect.provideService(Clock.Clock, faster(10))))
 
 describe("a copy of rows that had no checksums", () => {
   /** Like release 0.2.0, it has no digest and writes no stamp after the position. */
@@ -260,7 +255,7 @@ describe("a copy of rows that had no checksums", () => {
         const { divergence = "", role } = yield* c.status
         assert.notStrictEqual(role, "stopped")
         assert.match(divergence, /no majority agrees.* a \w+ \(version 1, an unverified copy\)/)
-      })).pipe(OldEffect.withClock(faster(10)))
+      })).pipe(Effect.provideService(Clock.Clock, faster(10)))
   )
 
   it.live("votes after a comparison has confirmed it", () =>
@@ -274,5 +269,5 @@ describe("a copy of rows that had no checksums", () => {
         Effect.map(c.status, ({ problem }) => problem?.startsWith("its state differs") === true)
       ))
       assert.isUndefined((yield* a.status).divergence)
-    })).pipe(OldEffect.withClock(faster(10))))
+    })).pipe(Effect.provideService(Clock.Clock, faster(10))))
 })

@@ -280,7 +280,7 @@ describe("a state that is ahead of its journal", () => {
       const [grounds, scope] = [yield* memoryGrounds({}, filesIn(directory)), yield* Effect.scope]
       const start = (node: (typeof names)[number]) =>
         Effect.gen(function*() {
-          const own = yield* Scope.fork(scope, { _tag: "Sequential" })
+          const own = yield* Scope.fork(scope, "sequential")
           const layer = Sum.layer.pipe(
             Layer.provide(Raft.layer({ node, nodes: names, snapshotEvery: 40, timeout })),
             Layer.provide(Layer.succeedContext(grounds[node]))

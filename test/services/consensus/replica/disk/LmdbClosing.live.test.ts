@@ -11,11 +11,11 @@ it.live("changes that wait for a commit start no other one after the map was clo
       Effect.sync(() => vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] })),
       () => Effect.sync(() => vi.useRealTimers())
     )
-    const closed = yield* Effect.scoped(Effect.tap(openLmdb(folder), (map) => {
+    const closed = yield* Effect.scoped(Effect.tap(openLmdb(folder), (map) => Effect.sync(() => {
       map.write(() => map.set("committed", "1"))
       vi.runOnlyPendingTimers()
       map.write(() => map.set("waiting", "2"))
-    }))
+    })))
     expect(() => vi.runOnlyPendingTimers()).not.toThrow()
     expect(yield* Effect.flip(closed.flush)).toMatchObject({ _tag: "StorageFailed" })
     const again = yield* openLmdb(folder)

@@ -9,7 +9,6 @@ import * as Network from "synod/network/Network"
 import * as Raft from "synod/services/Raft"
 import { Consensus, machine } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
-import * as OldEffect from "../../../../old/Effect.js"
 import { going, quiet } from "../../../support.js"
 
 const limit = 65_536
@@ -36,7 +35,7 @@ describe("a machine with `growth`", () => {
         const random = Prng.make(concurrency)
         for (let round = 0; round < 2; round++) {
           const lengths = Array.from({ length: 200 }, () => 100 + random.below(1_900))
-          const [refusals] = yield* OldEffect.partition(lengths, (length) => replica.propose(length), { concurrency })
+          const [, refusals] = yield* Effect.partition(lengths, (length) => replica.propose(length), { concurrency })
           for (const refusal of refusals) expect(refusal).toMatchObject({ reason: "Full" })
           const bytes = yield* replica.read((all) => all.join("").length)
           expect(bytes).toBeLessThanOrEqual(limit)

@@ -14,8 +14,8 @@ import type { ReplicaOptions } from "synod/services/consensus/ReplicaOptions"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
 import { logged } from "../../../../network/logged.js"
-import * as OldLayer from "../../../../old/Layer.js"
 import { isSoak } from "../../../../scale.js"
+import { changing } from "../../../layers.js"
 import { going, id, limited } from "../../../support.js"
 import { algorithms } from "../upgrade/upgrades.js"
 
@@ -77,7 +77,7 @@ const contentOf = (replica: Replica) => replica.read((map) => [...map].toSorted(
 
 /** A network that loses the answers with pages while `isLosing` is set. */
 const withoutPages = (links: { isLosing: boolean }) =>
-  OldLayer.map(Network.layerMemory({ serialise: true }), (context) => {
+  changing(Network.layerMemory({ serialise: true }), (context) => {
     const network = Context.get(context, Network.Network)
     const losing: Network.NetworkService = {
       ...network,
@@ -146,7 +146,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a new member of %s", (algorithm
     withLog(() =>
       Effect.gen(function*() {
         const { a, start } = yield* filled(algorithm, Network.layerMemory(), ["a"], [1, 1, 100_000], Infinity)
-        const small = OldLayer.map(Storage.layerMemory, (context) => {
+        const small = changing(Storage.layerMemory, (context) => {
           const storage = Context.get(context, Storage.Storage)
           return Context.make(Storage.Storage, {
             ...storage,

@@ -1,5 +1,6 @@
 /** Members that fetch the pages of a state from each other, over links that fail. */
 import { assert, describe, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -8,6 +9,7 @@ import * as Scope from "effect/Scope"
 import * as NodeId from "synod/core/NodeId"
 import type { PageName } from "synod/core/Pages"
 import { PersistentMap } from "synod/core/PersistentMap"
+import { onlyError } from "synod/fibers/Causes"
 import * as Codec from "synod/network/Codec"
 import { fromPages, toPages } from "synod/network/Paging"
 import type { PageExchange } from "synod/services/consensus/internal/replica/snapshot/pageExchange"
@@ -17,7 +19,6 @@ import type { PageMessage } from "synod/services/consensus/internal/replica/snap
 import { withPages } from "synod/services/consensus/internal/replica/snapshot/pageMessages"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import type { Pages } from "synod/storage/Pages"
-import * as OldEffect from "../../../../old/Effect.js"
 import { going } from "../../../../virtualTime.js"
 
 const state = Codec.persistentMap(Codec.fromSchema(Schema.String))
@@ -36,7 +37,7 @@ interface Member {
 
 /** Members with a disk each. Their messages are encoded, and arrive if `travels` returns true. */
 const meeting = Effect.gen(function*() {
-  const clock = yield* OldEffect.clock
+  const clock = yield* Clock.Clock
   const members = new Map<string, Member>()
   const disks = new Map<string, MemoryDisk.MemoryDisk>()
   const scopes = new Map<string, Scope.Closeable>()
@@ -64,7 +65,7 @@ const meeting = Effect.gen(function*() {
           send,
           members: () => [...members.keys()].filter((id) => id !== name && links.travels(name, id)).map(NodeId.make),
           tell: (text) => void told.push(text),
-          now: () => clock.unsafeCurrentTimeMillis()
+          now: () => clock.currentTimeMillisUnsafe()
         }),
         scope
       )
@@ -258,7 +259,7 @@ describe("a node that lacks the pages of a state", () => {
         const root = yield* write(a, large)
         yield* a.pages.retain([yield* write(a, mapOf(10))])
         const exit = yield* Effect.exit(b.exchange.fetch(b.pages, wish(root, "a")))
-        assert.isTrue(Exit.isFailure(exit) && exit.cause._tag === "Fail" && exit.cause.error._tag === "PageLost")
+        assert.isTrue(Exit.isFailure(exit) && onlyError(exit.cause)?._tag === "PageLost")
       }),
       100
     ))

@@ -138,7 +138,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a machine over %s whose Schemas
   const first = account(Schema.Union([Deposit, Withdraw]), Total)
   const sorted = account(Schema.Union([Bonus, Deposit, Withdraw]), Total)
 
-  const below = (limit: number) => Int.pipe(Schema.check(Schema.makeFilter((n) => n < limit)))
+  const below = (limit: number) => Int.check(Schema.makeFilter((n) => n < limit))
   for (
     const [what, release, isKilled] of [
       ["a snapshot", (limit: number) => account(Deposit, Schema.Struct({ total: below(limit) })), false],

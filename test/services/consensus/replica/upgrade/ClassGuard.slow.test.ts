@@ -1,15 +1,13 @@
 /** An `apply` that catches the error of a constructor reports a success in both releases, so no vote can keep them equal. */
 import { Effect, Result, Schema } from "effect"
 import { MachineChange, ReplicatedStateMachine } from "synod"
-import { edition } from "synod/network/codec/tree/Schemas"
 import { hasClassValues } from "synod/services/consensus/internal/replica/outcomes/digests"
 import { afterEach, describe, expect, it, vi } from "vitest"
-import * as OldSchema from "../../../../old/Schema.js"
 import { acceptClasses, foundations, refusalOf, storyOn } from "./mixedClusters.js"
 
 afterEach(() => void vi.unstubAllEnvs())
 
-const upTo = (limit) => Schema.Number.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: limit })))
+const upTo = (limit) => Schema.Number.check(Schema.isBetween({ minimum: 0, maximum: limit }))
 
 /** A number becomes the balance, if the constructor accepts it. */
 const release = (balance, version = 1) => {
@@ -31,7 +29,7 @@ const release = (balance, version = 1) => {
 const [narrow, wide] = [release(upTo(9)), release(upTo(99))]
 const migrating = (from, to) =>
   ReplicatedStateMachine.machine("account", { ...to, version: 2, migration: { from, state: (before) => before } })
-const withOwnFilter = release(upTo(99).pipe(Schema.check(Schema.makeFilter((value) => value <= 9))))
+const withOwnFilter = release(upTo(99).check(Schema.makeFilter((value) => value <= 9)))
 const otherClasses = "a release whose classes accept other values"
 
 const balancesAt = ({ at }, some) =>
@@ -264,7 +262,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
 
 storyOn("Raft")("a wider range is refused in a class that has a filter as a whole too", function*(nodes) {
   const [before, after] = [9, 99].map((limit) => {
-    const Account = classOf(Schema.Struct({ balance: upTo(limit) }).pipe(Schema.check(Schema.makeFilter(() => true))))
+    const Account = classOf(Schema.Struct({ balance: upTo(limit) }).check(Schema.makeFilter(() => true)))
     const definition = { command: Schema.String, result: Schema.Void, state: Account }
     const initial = new Account({ balance: 1 })
     return ReplicatedStateMachine.machine("account", { ...definition, initial, apply: (state) => [state, undefined] })
@@ -310,19 +308,14 @@ const machineOf = (state, initial = null) =>
 const classOf = (fields) => class Account extends Schema.Class<Account>("Account")(fields) {}
 
 for (const foundation of ["Raft", "a shared log", "PBFT"]) {
-  storyOn(foundation)("a struct does not become a class whose constructor would drop a stored key", function*(nodes) {
+  storyOn(foundation)("a struct that becomes a class keeps a stored key `__proto__`", function*(nodes) {
     const fields = { names: Schema.Record(Schema.String, Schema.Int) }
     const [Account, { members }] = [classOf(fields), foundations[foundation]]
     const before = machineOf(Schema.Struct(fields), { names: {} })
     yield* Effect.andThen(nodes.startAll(() => before), Effect.suspend(() => nodes.at("a").propose("__proto__")))
     yield* Effect.delay(Effect.forEach(members, nodes.stop), 500)
     yield* nodes.newNetwork ?? Effect.void
-    if (edition === 4) return expect(Object.keys(new Account({ names: { ["__proto__"]: 1 } }).names)).toHaveLength(1)
-    for (let attempt = 0; attempt < 2; attempt++) {
-      expect(yield* refusalOf(nodes, "a", machineOf(Account, new Account({ names: {} })))).toContain("`__proto__`")
-      yield* nodes.stop("a")
-    }
-    yield* startEach(nodes, members, before)
+    yield* nodes.startAll(() => machineOf(Account, new Account({ names: {} })))
     expect(yield* nodes.at("a").read(({ names }) => Object.keys(names))).toContain("__proto__")
   })
 }
@@ -381,8 +374,7 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
 }
 
 storyOn("Raft")("a class within a class keeps a value that a narrowed filter refuses", function*(nodes) {
-  const below = (limit) =>
-    book(classOf, classOf, Schema.Int.pipe(Schema.check(Schema.makeFilter((amount) => amount < limit))))
+  const below = (limit) => book(classOf, classOf, Schema.Int.check(Schema.makeFilter((amount) => amount < limit)))
   yield* storing50(nodes, below(99))
   yield* startEach(nodes, foundations.Raft.members, below(9))
   yield* nodes.at("a").propose(5)
@@ -392,7 +384,7 @@ storyOn("Raft")("a class within a class keeps a value that a narrowed filter ref
 describe("the check", () => {
   const { Array: List, Int, Literal, NonEmptyString, NullOr, Number: Real, String: Text, Struct, Union } = Schema
   const inClass = (value) => classOf({ value })
-  const odd = Int.pipe(Schema.check(Schema.makeFilter((value) => value % 2 === 1)))
+  const odd = Int.check(Schema.makeFilter((value) => value % 2 === 1))
   const withDefault = (schema, value = 1) =>
     schema.pipe(
       Schema.withDecodingDefaultType(Effect.sync(() => value)),
@@ -408,21 +400,21 @@ describe("the check", () => {
     ["a filter that goes", inClass(NonEmptyString), inClass(Text)],
     ["a nested filter", inClass(List(Struct({ one: Int }))), inClass(List(Struct({ one: Real })))],
     ["a filter in a new union", inClass(Int), inClass(NullOr(Real))],
-    ["a second range", inClass(upTo(9)), inClass(Union(upTo(9), Literal(50)))],
+    ["a second range", inClass(upTo(9)), inClass(Union([upTo(9), Literal(50)]))],
     [
       "a second struct",
       inClass(Struct({ one: upTo(9) })),
-      inClass(Union(Struct({ one: upTo(9) }), Struct({ one: Literal(50) })))
+      inClass(Union([Struct({ one: upTo(9) }), Struct({ one: Literal(50) })]))
     ],
-    ["a second list", inClass(List(Int)), inClass(Union(List(Int), List(Real)))],
+    ["a second list", inClass(List(Int)), inClass(Union([List(Int), List(Real)]))],
     [
       "the filter of a union",
-      inClass(NullOr(Real).pipe(Schema.check(Schema.makeFilter(() => true)))),
+      inClass(NullOr(Real).check(Schema.makeFilter(() => true))),
       inClass(NullOr(Real))
     ],
     [
       "the filter of a whole class",
-      classOf(Struct({ value: Real }).pipe(Schema.check(Schema.makeFilter(() => true)))),
+      classOf(Struct({ value: Real }).check(Schema.makeFilter(() => true))),
       inClass(Real)
     ],
     ["a class in a map", ...[Int, Real].map((one) => Schema.HashMap(Text, inClass(one)))],
@@ -451,11 +443,11 @@ describe("the check", () => {
   it.each([
     ["a filter outside of a class", Struct({ value: Int }), Struct({ value: Real })],
     ["a filter beside a class", ...[Int, Real].map((value) => Struct({ value, other: inClass(Int) }))],
-    ["a new literal", inClass(Literal("a")), inClass(Literal("a", "b"))],
+    ["a new literal", inClass(Literal("a")), inClass(Schema.Literals(["a", "b"]))],
     ["a value that may be null", inClass(Int), inClass(NullOr(Int))],
     [
       "a new tagged member",
-      ...[["A"], ["A", "B"]].map((tags) => inClass(Union(...tags.map((tag) => Schema.TaggedStruct(tag, { one: Int })))))
+      ...[["A"], ["A", "B"]].map((tags) => inClass(Union(tags.map((tag) => Schema.TaggedStruct(tag, { one: Int })))))
     ],
     ["a new field", inClass(Int), classOf({ value: Int, more: Schema.optional(Int) })],
     ["an optional field with an own filter", inClass(odd), classOf({ value: odd, more: Schema.optional(odd) })],
@@ -472,10 +464,12 @@ describe("the check", () => {
     ["a struct without filters that becomes a class", Struct({ value: Text }), inClass(Text)]
   ])("lets %s roll", (_, before, after) => expect(verdictOf(before, after)._tag).toBe("Rolling"))
 
-  it.runIf(edition === 3)("asks for a stop if a date loses its filter, unless Effect 4 takes over the check", () => {
-    const [valid, any] = [OldSchema.ValidDateFromSelf, OldSchema.DateFromSelf].map((date) => machineOf(inClass(date)))
-    const tagOf = (effect) => MachineChange.check(valid, { ...MachineChange.describe(any), effect })._tag
-    expect([tagOf(3), tagOf(4)]).toEqual(["Stop", "Rolling"])
+  it("lets a date lose its filter, because a constructor refuses invalid dates without it", () => {
+    const [valid, any] = [
+      Schema.Date.annotate({ identifier: "ValidDateFromSelf" }),
+      Schema.Date.annotate({ identifier: "DateFromSelf" })
+    ].map((date) => machineOf(inClass(date)))
+    expect(MachineChange.check(valid, any)._tag).toBe("Rolling")
   })
 
   it("asks for a stop if a field on the way to a class with an own filter gets another name", () => {
@@ -490,7 +484,7 @@ describe("the check", () => {
   })
 
   it("asks for a stop if a class with a filter becomes a struct, also one whose filter has its name", () => {
-    const named = Struct({ value: Int }).pipe(Schema.check(Schema.makeFilter(() => true, { identifier: "Account" })))
+    const named = Struct({ value: Int }).check(Schema.makeFilter(() => true, { identifier: "Account" }))
     for (const after of [Struct({ value: Int }), named]) {
       expect(verdictOf(checked({ value: Int }), after)._tag).toBe("Stop")
     }
@@ -505,15 +499,12 @@ describe("the check", () => {
 it("a vote does not cover the instances of a class with only the common filters of Effect", () => {
   const votes = (value) => hasClassValues(machineOf(classOf({ value })))
   const all = { ...Schema }
-  const checkOf = (name, limit) => edition === 3 ? all[name](limit) : all.check(all[name](limit))
   const filters = {
     ...Object.fromEntries(["Int", "Finite", "NonEmptyString", "Trimmed", "Date"].map((name) => [name, all[name]])),
-    ...Object.fromEntries(
-      (edition === 3 ? [["multipleOf", 2], ["lessThan", 9]] : [["isMultipleOf", 2], ["isLessThan", 9]])
-        .map(([name, limit]) => [name, Schema.Number.pipe(checkOf(name, limit))])
-    ),
+    isMultipleOf: Schema.Number.check(Schema.isMultipleOf(2)),
+    isLessThan: Schema.Number.check(Schema.isLessThan(9)),
     brand: Schema.Int.pipe(Schema.brand("Cents")),
-    own: Schema.Int.pipe(Schema.check(Schema.makeFilter((value) => value !== 13)))
+    own: Schema.Int.check(Schema.makeFilter((value) => value !== 13))
   }
   const voting = Object.entries(filters).filter(([, one]) => votes(one))
   expect(voting.map(([name]) => name)).toEqual(["own"])

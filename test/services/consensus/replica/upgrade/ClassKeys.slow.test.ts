@@ -5,7 +5,6 @@ import { PersistentMap } from "synod/core/PersistentMap"
 import { afterEach, expect, vi } from "vitest"
 import { conform, keyChangeOf } from "../../../../../src/network/codec/conformance/conformance.js"
 import { nothing, Walk } from "../../../../../src/network/codec/conformance/Walk.js"
-import * as OldSchema from "../../../../old/Schema.js"
 import { it } from "../../../../simulated.js"
 import { quiet } from "../../../support.js"
 import { Box, keyOf, otherOutcome, recordOf } from "./keyFilters.js"
@@ -98,7 +97,7 @@ for (const foundation of ["Raft", "a shared log"]) {
       Effect.forever(Effect.delay(Effect.suspend(() => Effect.exit(at("a").propose("long"))), 50))
     )
     for (const node of ["c", "b", "a"]) yield* Effect.delay(restart(node, tagged), 1_000)
-    expect([yield* stopped, yield* load.poll]).toEqual([{}, Option.none()])
+    expect([yield* stopped, load.pollUnsafe()]).toEqual([{}, undefined])
   })
 
   story(
@@ -138,7 +137,10 @@ for (const foundation of ["Raft", "a shared log"]) {
 }
 
 storyOn("Raft")("a valid key that one index signature refuses is no stored key", function*({ at, startAll }) {
-  const beside = OldSchema.Struct({}, recordOf(keyOf(3)), recordOf(Schema.TemplateLiteral(["x", Schema.String])))
+  const beside = Schema.StructWithRest(Schema.Struct({}), [
+    recordOf(keyOf(3)),
+    recordOf(Schema.TemplateLiteral(["x", Schema.String]))
+  ])
   class Item extends Schema.Class<Item>("Item")({ beside }) {}
   const list = ReplicatedStateMachine.machine("keys", {
     command: Schema.String,
@@ -229,7 +231,7 @@ for (const [name, [schemaOf, make]] of Object.entries(collections)) {
 
 it("a further shift of a long array tests only the keys of the elements that come and go", () => {
   let tests = 0
-  const key = Schema.String.pipe(Schema.check(Schema.makeFilter(() => ++tests > 0, { identifier: "Key" })))
+  const key = Schema.String.check(Schema.makeFilter(() => ++tests > 0, { identifier: "Key" }))
   class Holder extends Schema.Class<Holder>("Holder")({ record: recordOf(key) }) {}
   const all = Array.from({ length: 500 }, (_, i) => new Holder({ record: { [`k${i}`]: 1 } }))
   const codec = Codec.fromSchema(Schema.Array(Holder))
@@ -255,7 +257,7 @@ for (const [name, [schemaOf, make]] of Object.entries(holders)) {
       const Holder = classOf(3)
       const codec = Codec.fromSchema(schemaOf(Holder))
       const records = [{}, { a: 1 }, { long: 1 }, { long: 1 }, { a: 1, long: 1 }, { long: 2 }, { other: 1 }]
-      const stored = (record) => new Holder({ record }, { disableValidation: true, disableChecks: true })
+      const stored = (record) => new Holder({ record }, { disableChecks: true })
       const pool = records.map(stored)
       const draw = Effect.flatMap(
         Random.nextIntBetween(0, 4, { halfOpen: true }),
@@ -285,9 +287,7 @@ it("a transformation around classes with a refused key must keep that key in its
   const Holder = classOf(3)
   const [schemaOf, wrap] = places["in a transformation"]
   const codec = Codec.fromSchema(schemaOf(Schema.Array(Holder)))
-  const [one, other] = [1, 1].map((long) =>
-    new Holder({ record: { long } }, { disableValidation: true, disableChecks: true })
-  )
+  const [one, other] = [1, 1].map((long) => new Holder({ record: { long } }, { disableChecks: true }))
   const isLost = (...after) => keyChangeOf(codec, wrap(after), wrap([one, other])).hasLostStoredKey
   expect([isLost(other, one), isLost(new Holder(one), other, other)]).toEqual([false, true])
 })

@@ -5,7 +5,6 @@ import { valueChangeOf } from "synod/network/codec/conformance/conformance"
 import { nothing } from "synod/network/codec/conformance/Walk"
 import { Recording } from "synod/services/consensus/internal/replica/client/Recording"
 import { afterEach, describe, expect, it, vi } from "vitest"
-import * as OldSchema from "../../../../old/Schema.js"
 import { otherOutcome } from "./keyFilters.js"
 import { acceptClasses, foundations, refusalOf, storyOn } from "./mixedClusters.js"
 
@@ -228,7 +227,7 @@ describe("the measure of the filtered values", () => {
     const sums = [{}, note].map((more) => {
       const Entry = classOf({ ...more, amount })
       const codec = Codec.fromSchema(
-        OldSchema.Exit({ success: Entry, failure: Schema.String, defect: Schema.Defect() })
+        Schema.Exit(Entry, Schema.String, Schema.Defect())
       )
       return [5, 50].map((one) => valueChangeOf(codec, Exit.succeed(new Entry({ amount: one })), nothing))
     })

@@ -31,7 +31,7 @@ const release = (value, [schemaOf, wrap, unwrap] = places["as the state"], versi
     }
   })
 }
-const upTo = (limit) => Schema.Number.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: limit })))
+const upTo = (limit) => Schema.Number.check(Schema.isBetween({ minimum: 0, maximum: limit }))
 const edits = { range: [upTo(9), upTo(99)], literal: [Schema.Literals([1, 2]), Schema.Literals([1, 2, 50])] }
 
 const isExecuted = (replica, command) =>
@@ -113,7 +113,7 @@ const counting = (fields, validate) =>
     apply: ({ count }, command) => [{ count: count + 1 }, validate(command)]
   })
 const Count = Schema.Struct({ count: Schema.Int })
-const Short = Schema.String.pipe(Schema.check(Schema.makeFilter((text) => text.length < 3, { identifier: "Short" })))
+const Short = Schema.String.check(Schema.makeFilter((text) => text.length < 3, { identifier: "Short" }))
 
 const uses = {
   "the result": (text) => {
@@ -235,8 +235,7 @@ for (const foundation of ["Raft", "Multi-Paxos"]) {
   })
 }
 
-const Small = (limit) =>
-  Schema.Number.pipe(Schema.check(Schema.makeFilter((value) => value < limit, { identifier: "Small" })))
+const Small = (limit) => Schema.Number.check(Schema.makeFilter((value) => value < limit, { identifier: "Small" }))
 
 storyOn("Raft")(
   "a node whose `make` has narrowed under its identifier erases no command at the others",

@@ -10,7 +10,6 @@ import { digestOf } from "synod/services/consensus/internal/replica/divergence/d
 import { nameOf } from "synod/services/consensus/internal/shared-log/name"
 import * as MachineChange from "synod/services/MachineChange"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
-import * as OldLogger from "../../../../old/Logger.js"
 import { inSoak } from "../../../../scale.js"
 import { foundation } from "../../../foundations.js"
 import { going, id } from "../../../support.js"
@@ -47,8 +46,8 @@ const refusalOf = <A, E>(starting: Effect.Effect<A, E>) => Effect.map(Effect.fli
 /** Runs a test with the warnings of its nodes. */
 const logging = <A, E, R>(test: (warnings: Array<string>) => Effect.Effect<A, E, R>) => {
   const warnings: Array<string> = []
-  const logger = OldLogger.make(({ logLevel, message }) => {
-    if (logLevel.label === "WARN" && /state: |result: /.test(`${message}`)) warnings.push(`${message}`)
+  const logger = Logger.make(({ logLevel, message }) => {
+    if (logLevel === "Warn" && /state: |result: /.test(`${message}`)) warnings.push(`${message}`)
   })
   return going(Effect.provide(test(warnings), Logger.layer([logger])))
 }

@@ -39,7 +39,7 @@ const silent = (fee) =>
   })
 
 const filtered = (limit) => {
-  const Small = Schema.Int.pipe(Schema.check(Schema.makeFilter((n) => n <= limit, { identifier: "Small" })))
+  const Small = Schema.Int.check(Schema.makeFilter((n) => n <= limit, { identifier: "Small" }))
   return account((total, amount) => [Small.make(total + amount), total + amount], { state: Small })
 }
 
@@ -47,7 +47,7 @@ const filtered = (limit) => {
 const capped = (limit) =>
   account(({ total }, amount) => [{ total: total + amount }, total + amount], {
     state: Schema.Struct({
-      total: Schema.Int.pipe(Schema.check(Schema.makeFilter((n) => n <= limit, { identifier: "Capped" })))
+      total: Schema.Int.check(Schema.makeFilter((n) => n <= limit, { identifier: "Capped" }))
     }),
     initial: { total: 0 }
   })

@@ -80,8 +80,8 @@ describe.each(["Raft", ...inSoak("Multi-Paxos" as const), "a shared log"] as con
         const { start } = yield* foundation(kind, nodes, { timeout: "2 seconds" })
         const all = yield* Effect.forEach(nodes, (node, i) => start(node, i === later ? cents : euros))
         yield* Effect.ignore(all[(later + 1) % 3]!.propose(5))
-        // on Effect 4 the command precedes the last node's subscription to a shared log, so it is found by a poll
-        const millis = kind === "a shared log" && "forkChild" in Effect ? 1_500 : 500
+        // the command precedes the last node's subscription to a shared log, so it is found by a poll
+        const millis = kind === "a shared log" ? 1_500 : 500
         const states = yield* Effect.delay(Effect.forEach(all, ({ status }) => status), millis)
         const running = states.filter(({ role }) => role !== "stopped")
         assert.strictEqual(new Set(running.map(({ version }) => version)).size, 1)

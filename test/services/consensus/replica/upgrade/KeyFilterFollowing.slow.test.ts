@@ -324,7 +324,10 @@ story(
   (_, name, log) => ({
     ...log,
     read: (...range) =>
-      Effect.tap(log.read(...range), ({ entries }) => void (reads += name.includes("commands") ? entries.length : 0))
+      Effect.tap(
+        log.read(...range),
+        ({ entries }) => Effect.sync(() => reads += name.includes("commands") ? entries.length : 0)
+      )
   })
 )
 

@@ -14,7 +14,6 @@ import {
 } from "synod"
 import { StorageClosed } from "synod/storage/StorageError"
 import { expect, vi } from "vitest"
-import * as OldSchema from "../../../../old/Schema.js"
 import { it } from "../../../../simulated.js"
 import { quiet } from "../../../support.js"
 import { hidden, narrow, otherOutcome, plain, recordOf, release, unfiltered, wide } from "./keyFilters.js"
@@ -192,11 +191,10 @@ it.sim(
 const item = Schema.Struct({ n: Schema.Int })
 const withTwoTypes = {
   schemaOf: (key) =>
-    OldSchema.Struct(
-      {},
+    Schema.StructWithRest(Schema.Struct({}), [
       recordOf(Schema.TemplateLiteral(["l", Schema.String]), Schema.Struct({ m: Schema.Int })),
       recordOf(key, Schema.Struct({ m: Schema.Int, ...item.fields }))
-    ),
+    ]),
   wrap: (record) => Object.fromEntries(Object.entries(record).map(([key, n]) => [key, { m: 0, n }])),
   unwrap: (state) => Object.fromEntries(Object.entries(state).map(([key, { n }]) => [key, n]))
 }
@@ -243,7 +241,7 @@ it.sim(
   { seeds: 1, allowsDefect: () => true },
   quiet(Effect.scoped(Effect.gen(function*() {
     const { Int, String: Text, Struct, TaggedStruct } = Schema
-    const key = Text.pipe(Schema.check(Schema.makeFilter((key) => key.length < 3, { identifier: "Key" })))
+    const key = Text.check(Schema.makeFilter((key) => key.length < 3, { identifier: "Key" }))
     const items = Schema.Record(key, Struct({ name: Text }))
     const storing = (fields) =>
       ReplicatedStateMachine.machine("keys", {

@@ -347,7 +347,7 @@ onRaft("filters that remove equally many keys, but other ones, have different ou
       command: Schema.String,
       result: Schema.Int,
       state: schemaOf(
-        Schema.String.pipe(Schema.check(Schema.makeFilter((key) => !refused.includes(key), { identifier: "Key" })))
+        Schema.String.check(Schema.makeFilter((key) => !refused.includes(key), { identifier: "Key" }))
       ),
       initial: wrap({}),
       apply: (_, keys) => [wrap(Object.fromEntries(Array.from(keys, (key) => [key, 1]))), 1]

@@ -9,7 +9,6 @@ import * as DiskState from "../../../../../src/services/consensus/DiskState.js"
 import * as MachineChange from "../../../../../src/services/consensus/MachineChange.js"
 import * as ReplicatedStateMachine from "../../../../../src/services/consensus/ReplicatedStateMachine.js"
 import { struct } from "../../../../network/codec/schemaEdits.js"
-import * as OldSchema from "../../../../old/Schema.js"
 import { scaled } from "../../../../scale.js"
 
 const { Int, String, TaggedStruct, optional } = Schema
@@ -156,7 +155,7 @@ describe("MachineChange: a release", () => {
 })
 
 describe("MachineChange: a verdict", () => {
-  const { Literal } = Schema
+  const { Literals } = Schema
   const warned = (
     ...given: Parameters<typeof MachineChange.check<unknown, unknown, unknown, unknown, unknown, unknown>>
   ) => (MachineChange.check(...given).warnings ?? []).map(({ message }) => message).join("\n")
@@ -218,12 +217,12 @@ describe("MachineChange: a verdict", () => {
   })
 
   it("over Pbft names a wider result, and refuses another layout", () => {
-    const [before, state] = [machine({ state: Literal("a", "b") }), Literal("a", "b", "c")]
+    const [before, state] = [machine({ state: Literals(["a", "b"]) }), Literals(["a", "b", "c"])]
     assert.strictEqual(warned(before, machine({ state }), { algorithm: "Pbft" }), "")
-    const [narrow, wide] = [Literal("a", "b"), state].map((result) => machine({ result }))
+    const [narrow, wide] = [Literals(["a", "b"]), state].map((result) => machine({ result }))
     assert.strictEqual(warned(narrow!, wide!), "")
     assert.match(warned(narrow!, wide!, { algorithm: "Pbft" }), /^result: .*Over Pbft.*only for new commands/)
-    const moved = machine({ state: Literal("c", "a", "b") })
+    const moved = machine({ state: Literals(["c", "a", "b"]) })
     assert.strictEqual(MachineChange.check(before, moved, { algorithm: "Pbft" })._tag, "Unsafe")
   })
 
@@ -251,7 +250,7 @@ describe("MachineChange: a verdict", () => {
   })
 
   it("says Stop if a filtered record enters or leaves a class, and not if a class gets a new one", () => {
-    const own = String.pipe(Schema.check(Schema.makeFilter((key) => key !== "root", { identifier: "NotRoot" })))
+    const own = String.check(Schema.makeFilter((key) => key !== "root", { identifier: "NotRoot" }))
     const [filtered, open] = [own, String].map((key) => Schema.Record(key, Int))
     const inClass = (fields: Schema.Struct.Fields) => Schema.Class<never>("Holder")(fields) as never
     const verdictOf = (before: Any, after: Any) =>
@@ -270,22 +269,23 @@ describe("MachineChange: a verdict", () => {
         )
       })
     assert.deepStrictEqual([{}, { eu: 1 }].map((one) => verdictOf(inClass(both), filled(one))), ["Rolling", "Stop"])
-    const beside = (fields: Schema.Struct.Fields) => inClass({ a: OldSchema.Struct(fields, filtered!) })
+    const beside = (fields: Schema.Struct.Fields) =>
+      inClass({ a: Schema.StructWithRest(Schema.Struct(fields), [filtered!]) })
     assert.strictEqual(verdictOf(beside({}), beside({ named: optional(Int) })), "Stop")
     assert.strictEqual(verdictOf(Schema.Struct(both), Schema.Struct({ ...both, b: open! })), "Rolling")
   })
 
   it("names the removal of a filter from the keys of a record, unless replicas can test it", () => {
     const by = (key: Schema.Codec<string>) => machine({ state: Schema.Record(key, Int) })
-    const own = String.pipe(Schema.check(Schema.makeFilter((key) => key !== "root", { identifier: "NotRoot" })))
+    const own = String.check(Schema.makeFilter((key) => key !== "root", { identifier: "NotRoot" }))
     assert.match(warned(by(own), by(String)), /^state: \[key] was .*NotRoot.*raise `version`/)
-    assert.strictEqual(warned(by(String.pipe(Schema.check(Schema.isPattern(/^a/)))), by(String)), "")
+    assert.strictEqual(warned(by(String.check(Schema.isPattern(/^a/))), by(String)), "")
   })
 
   it("names each filter whose code it cannot compare, without a warning that no edit could end", () => {
     const below = (limit: number) =>
       Schema.Struct({
-        n: Int.pipe(Schema.check(Schema.makeFilter((n) => n < limit))),
+        n: Int.check(Schema.makeFilter((n) => n < limit)),
         other: Schema.Number.check(Schema.isGreaterThan(0, { identifier: "Positive" }))
       })
     for (const part of ["command", "result", "state"]) {
@@ -314,12 +314,12 @@ describe("MachineChange: a verdict", () => {
     assert.strictEqual(chain(machine(), added, added), chain(machine(), added))
   })
 
-  it("names the types that differ between the editions of Effect, if the edition changes", () => {
+  it("names the types that behave differently after a move from Effect 3", () => {
     const fields = {
       byId: Schema.HashMap(String, Int),
       points: Schema.HashSet(Schema.Struct({ x: Int })),
-      at: OldSchema.DateFromSelf,
-      valid: OldSchema.ValidDateFromSelf,
+      at: Schema.Date.annotate({ identifier: "DateFromSelf" }),
+      valid: Schema.Date.annotate({ identifier: "ValidDateFromSelf" }),
       ids: Schema.Array(Schema.String.check(Schema.isGUID()))
     }
     const on = (effect: 3 | 4, owner: Any) => ({

@@ -7,7 +7,6 @@ import { diskMachine } from "synod/services/consensus/internal/replica/disk/mach
 import { Ballots } from "synod/services/consensus/internal/replica/outcomes/Ballots"
 import { agree, digestOf } from "synod/services/consensus/internal/replica/outcomes/digests"
 import { expect, it, vi } from "vitest"
-import * as OldSchema from "../../../../old/Schema.js"
 import { storyOn } from "./mixedClusters.js"
 
 const from = ReplicatedStateMachine.machine("count", {
@@ -51,7 +50,7 @@ const releases = {
     ReplicatedStateMachine.machine("count", {
       command: Schema.String,
       result: Schema.Void,
-      state: OldSchema.ReadonlyMapFromSelf({ key: Schema.String, value: Schema.Int }),
+      state: Schema.ReadonlyMap(Schema.String, Schema.Int).annotate({ identifier: "ReadonlyMapFromSelf" }),
       initial: new Map(),
       version: 2,
       migration: { from, state: (count) => new Map((factor > 1 ? ["x", "y"] : ["y", "x"]).map((key) => [key, count])) },
@@ -164,9 +163,7 @@ storyOn("a shared log")("a tie outlasts the restarts of a deploy, and the new re
 
 /** `longest` is the length of the longest key. The release with a `count` migrates to it. */
 const withKeys = (longest: number, count?: number) => {
-  const key = Schema.String.pipe(
-    Schema.check(Schema.makeFilter(({ length }) => length <= longest, { identifier: "Key" }))
-  )
+  const key = Schema.String.check(Schema.makeFilter(({ length }) => length <= longest, { identifier: "Key" }))
   return ReplicatedStateMachine.machine("count", {
     command: Schema.String,
     result: Schema.Void,

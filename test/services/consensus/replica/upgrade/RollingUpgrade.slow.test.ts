@@ -7,8 +7,8 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as NodeId from "synod/core/NodeId"
 import * as Storage from "synod/storage/Storage"
-import * as OldLayer from "../../../../old/Layer.js"
 import { isSoak } from "../../../../scale.js"
+import { changing } from "../../../layers.js"
 import { going, quiet } from "../../../support.js"
 import {
   changeOneByOne,
@@ -152,7 +152,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("replicas over %s that are upgra
         const blank = yield* Layer.build(Storage.layerMemory)
         let isLost = false
         const groundOf = (node: string) =>
-          OldLayer.map(ground(), (context) => node === "c" && isLost ? Context.merge(context, blank) : context)
+          changing(ground(), (context) => node === "c" && isLost ? Context.merge(context, blank) : context)
         const nodes = yield* cluster(algorithm, groundOf, { snapshotEvery: 8 })
         for (const node of names) yield* nodes.start(node, earlier)
         for (let i = 0; i < 40; i++) yield* nodes.at("a").propose(deposit)

@@ -104,9 +104,7 @@ story("`make` of a struct cannot drop a stored key", function*() {
 
 story("only the first refused command visits the whole state", function*() {
   let tests = 0
-  const key = Schema.String.pipe(
-    Schema.check(Schema.makeFilter((one) => (tests++, one.length < 3), { identifier: "Key" }))
-  )
+  const key = Schema.String.check(Schema.makeFilter((one) => (tests++, one.length < 3), { identifier: "Key" }))
   const { start } = yield* cluster("Raft", (yield* memory).ground, { nodes: ["a"] })
   const replica = yield* start("a", { ...listOf(key, plain), initial: Array.from({ length: 500 }, (_, a) => ({ a })) })
   yield* Effect.forEach(["b", "long", "c"], (command) => Effect.exit(replica.propose(command)))

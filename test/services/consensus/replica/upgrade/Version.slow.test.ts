@@ -3,7 +3,6 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as NodeId from "synod/core/NodeId"
-import * as OldEffect from "../../../../old/Effect.js"
 import { sized } from "../../../../scale.js"
 import type { Code, Replica } from "../../../sums.js"
 import { cluster, names, until } from "../../../sums.js"
@@ -55,7 +54,7 @@ describe.each(names.slice(0, sized(1, names.length)))("a machine over %s with a 
             })
             return Effect.andThen(one, Effect.andThen(Effect.sleep(50), load(node)))
           })
-        const clients = yield* OldEffect.forkAll(nodes.map(load))
+        const clients = yield* Effect.forkChild(Effect.forEach(nodes, load, { concurrency: "unbounded" }))
         for (const node of ["b", "c", "a"]) {
           yield* stop(node)
           yield* Effect.sleep("1 second")

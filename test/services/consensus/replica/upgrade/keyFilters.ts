@@ -1,7 +1,6 @@
 /** Releases of one machine whose filters on the keys of a record differ, and the places that such a filter can have. */
 import { HashMap, Option, Schema, SchemaTransformation } from "effect"
 import { ReplicatedStateMachine } from "synod"
-import * as OldSchema from "../../../../old/Schema.js"
 
 export class Box {
   readonly #record
@@ -14,7 +13,7 @@ export class Box {
 }
 
 export const keyOf = (limit, identifier = "Key") =>
-  Schema.String.pipe(Schema.check(Schema.makeFilter((key) => key.length < limit, { identifier })))
+  Schema.String.check(Schema.makeFilter((key) => key.length < limit, { identifier }))
 export const recordOf = (key, value = Schema.Int) => Schema.Record(key, value)
 export const plain = { schemaOf: recordOf, wrap: (record) => record, unwrap: (state) => state }
 
@@ -40,10 +39,11 @@ export const hidden = {
   },
   "beside another index signature": {
     ...plain,
-    schemaOf: (key) => OldSchema.Struct({}, recordOf(key), recordOf(Schema.TemplateLiteral(["x", Schema.String])))
+    schemaOf: (key) =>
+      Schema.StructWithRest(Schema.Struct({}), [recordOf(key), recordOf(Schema.TemplateLiteral(["x", Schema.String]))])
   },
   "beside another index signature in a transformation": boxed((key) =>
-    OldSchema.Struct({}, recordOf(key), recordOf(Schema.TemplateLiteral(["x", Schema.String])))
+    Schema.StructWithRest(Schema.Struct({}), [recordOf(key), recordOf(Schema.TemplateLiteral(["x", Schema.String]))])
   ),
   "in a union in a transformation": boxed((key) => Schema.Union([Schema.Struct({ a: Schema.Int }), recordOf(key)])),
   "in a union": { ...plain, schemaOf: (key) => Schema.Union([Schema.Struct({ a: Schema.Int }), recordOf(key)]) },

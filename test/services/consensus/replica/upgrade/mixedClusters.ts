@@ -6,8 +6,8 @@ import { StateDisk } from "synod/lab/testing/internal/states/StateDisk"
 import { LogUnavailable } from "synod/services/consensus/SharedLogError"
 import { StorageClosed } from "synod/storage/StorageError"
 import { vi } from "vitest"
-import * as OldLayer from "../../../../old/Layer.js"
 import { it } from "../../../../simulated.js"
+import { changing } from "../../../layers.js"
 import { quiet } from "../../../support.js"
 import { plain } from "./keyFilters.js"
 import { cluster, memory, names } from "./upgrades.js"
@@ -57,7 +57,7 @@ const journaled = (algorithm) =>
       lives.set(node, life)
       if (!states.has(node)) states.set(node, new StateDisk(Choice.random(1)))
       const storageIn = (context) => mortal(Context.get(disks.get(node) ?? context, Storage.Storage), node, life)
-      return OldLayer.map(ground(), (context) =>
+      return changing(ground(), (context) =>
         context.pipe(
           Context.add(
             Storage.Storage,

@@ -16,7 +16,6 @@ import * as Linearizability from "synod/lab/consistency/Linearizability"
 import type { Value } from "synod/lab/consistency/Specification"
 import * as Grudge from "synod/network/Grudge"
 import type { Replica, StartError } from "synod/services/ReplicatedStateMachine"
-import * as OldEffect from "../../../../old/Effect.js"
 import { sized } from "../../../../scale.js"
 import * as Crashing from "../../../crashing.js"
 import type { Append, Result, State } from "./releases.js"
@@ -310,10 +309,7 @@ const settled = (nodes: ReadonlyArray<Node>) =>
         ({ members, version }) =>
           version === last && members.some(({ node, role }) => node === name && role === "voter")
       )
-      const admitted = OldEffect.iterate(false, {
-        while: (holds) => !holds,
-        body: () => Effect.andThen(Effect.sleep(200), isVoter)
-      })
+      const admitted = Effect.repeat(Effect.delay(isVoter, 200), { until: (holds) => holds })
       if (name === "z") yield* Effect.retry(admit(nodes[0]!), { times: 5 })
       yield* Effect.catch(
         within(60, `${name} as a voter`)(admitted),

@@ -1,4 +1,4 @@
-/** Nodes of both editions agree on the classes of messages, and on the formats of durable actors. */
+/** The classes of messages and the formats of durable actors are those that Effect 3 has stored. */
 import { expect, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
 import * as Actor from "synod/actor/Actor"
@@ -22,7 +22,7 @@ class Pay extends Actor.Request("Pay", {
 
 const pay = new Pay({ cents: 5, at: make.utc(0) })
 
-it("a message has the same fingerprint and bytes in both editions", () => {
+it("a message has its stored fingerprint and bytes", () => {
   const written = [pay, new Close({ id: "a" })].map((message) => [
     schemaOf(message).of,
     Buffer.from(write(message).bytes).toString("hex")
@@ -41,7 +41,7 @@ it("a tagged class is found by its tag", () => {
   expect(classOf([Pay, Close], "Close")).toBe(Close)
 })
 
-it("a durable actor has the same format in both editions", () => {
+it("a durable actor has its stored format", () => {
   const state = Schema.Struct({
     limits: wrappers.hashMap(leaves.duration),
     opened: leaves.date,

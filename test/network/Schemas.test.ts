@@ -1,4 +1,4 @@
-/** Schemas that only Effect 4 has, and its messages. `StoredFormats.slow.test.ts` has those that both editions have. */
+/** Schemas and messages. `../released/StoredFormats.slow.test.ts` has the Schemas whose formats are recorded. */
 import { describe, expect, it } from "@effect/vitest"
 import { Chunk, Duration, Effect, HashMap, Option, Redacted, Result, Schema, SchemaGetter } from "effect"
 import { Actor, ActorRef, ActorSystem, Codec, SchemaChange } from "synod"
@@ -11,7 +11,7 @@ const bytesOf = <A, I>(schema: Schema.Codec<A, I>, value: A) => Codec.encodeSync
 const copyOf = <A, I>(schema: Schema.Codec<A, I>, value: A) =>
   Codec.decodeSync(Codec.fromSchema(schema), bytesOf(schema, value))
 
-describe("Schemas of Effect 4", () => {
+describe("Schemas", () => {
   const Money = Schema.Struct({ at: Schema.Date, cents: Schema.BigInt, note: Schema.Option(Schema.String) })
 
   it.each([
@@ -56,7 +56,7 @@ describe("Schemas of Effect 4", () => {
   })
 
   it.each([Schema.Duration, Schema.DurationFromMillis, Schema.DurationFromNanos])(
-    "refuse a negative Duration, which Effect 3 would read as zero",
+    "refuse a negative Duration, because its stored forms have no sign",
     (schema) => {
       const reason = "a negative Duration has no encoding; store its milliseconds as a number"
       const map = Schema.HashMap(Schema.String, Schema.NullOr(schema))
@@ -65,15 +65,15 @@ describe("Schemas of Effect 4", () => {
     }
   )
 
-  it("refuse to merge keys that only Effect 3 keeps apart", () => {
+  it("refuse to merge equal keys", () => {
     const Key = Schema.Struct({ id: Schema.Int })
     const [set, map] = [Codec.fromSchema(Schema.HashSet(Key)), Codec.fromSchema(Schema.HashMap(Key, Schema.Int))]
     const entries = (id: number) =>
       bytesOf(Schema.Array(Schema.Tuple([Key, Schema.Int])), [[{ id: 1 }, 5], [{ id }, 6]])
     expect(HashMap.size(Codec.decodeSync(map, entries(2)))).toBe(2)
-    expect(() => Codec.decodeSync(map, entries(1))).toThrow("are equal in Effect 4")
+    expect(() => Codec.decodeSync(map, entries(1))).toThrow("two keys of a HashMap or HashSet are equal")
     expect(() => Codec.decodeSync(set, bytesOf(Schema.Array(Key), [{ id: 1 }, { id: 1 }])))
-      .toThrow("are equal in Effect 4")
+      .toThrow("two keys of a HashMap or HashSet are equal")
   })
 
   it("write no equal keys when the Schema drops the field in which they differ", () => {
@@ -126,7 +126,7 @@ describe("Schemas of Effect 4", () => {
   })
 })
 
-describe("messages of Effect 4", () => {
+describe("messages", () => {
   it.effect("carry refs, and may be tagged classes", () =>
     Effect.gen(function*() {
       class Add extends Schema.TaggedClass<Add>()("Add", { n: Schema.Int }) {}
