@@ -33,10 +33,10 @@ it("refuses a value that a transformation cannot take back", () => {
   expect(read(Schema.Chunk(Schema.Int), JSON.stringify(Array(10_000).fill(1)))._tag).toBe("M")
 })
 
-it("writes an infinite number so that JSON.parse reads it, and tells NaN from its name", () => {
+it("writes a number that is not finite as its name, and tells it from that text", () => {
   const { decode, encode } = jsonOf(Schema.Struct({ texts: Schema.Unknown, all: Schema.Array(Schema.Number) }), "")
   const value = { texts: ["NaN", "null", null, `"1e999\\`, { null: null }], all: [Infinity, 1, -Infinity] }
-  expect(JSON.parse(encode(value))).toEqual(value)
+  expect(JSON.parse(encode(value))).toEqual({ ...value, all: ["Infinity", 1, "-Infinity"] })
   value.all.push(NaN, NaN)
   expect(Result.merge(decode(JSON.parse(encode(value))))).toEqual(value)
 })

@@ -2,7 +2,7 @@
 import * as Cause from "effect/Cause"
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
+import * as Exit from "effect/Exit"
 import { type AnyFiber, forkerOf, interruptAll, type References } from "../../../../actor/internal/fiber.js"
 import { safe, safeLines } from "../../../../core/internal/safeText.js"
 import * as AsyncContext from "../../../../fibers/AsyncContext.js"
@@ -47,11 +47,11 @@ export class Tasks {
   /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */
   run<A, E>(effect: Effect.Effect<A, E>, onExit?: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
     if (this.isStopped) return undefined
-    const fiber = this.fork(effect)
+    const fiber = this.fork(Effect.exit(effect)) // a simulation reports each fiber that dies
     if (fiber.pollUnsafe() === undefined) this.fibers.add(fiber)
     fiber.addObserver((exit) => {
       this.fibers.delete(fiber)
-      if (!this.isStopped) this.guard(() => onExit?.(exit))
+      if (!this.isStopped) this.guard(() => onExit?.(Exit.isSuccess(exit) ? exit.value : Exit.failCause(exit.cause)))
     })
     return fiber
   }
