@@ -105,7 +105,8 @@ const shipmentsOf = (modules, { change }, author) => {
     bounces: PersistedQueue.make({ name: "bounces", schema: Schema.String }),
     shipments: Layer.mergeAll(
       Shipment.toLayer((payload) => DurableQueue.process(Labels, payload)),
-      Refund.toLayer(() => refund),
+      // by default, the defect of the compensation would hold the execution
+      (author === "writer" ? Refund.annotate(Workflow.CaptureDefects, true) : Refund).toLayer(() => refund),
       author === "writer" ? Layer.empty : worker
     ),
     ship: (id, options) => Shipment.execute({ id }, options),
