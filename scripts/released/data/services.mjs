@@ -31,11 +31,13 @@ import { dataOf, matches, needsPostgres, plain, queryJson, readJson, withPostgre
 
 const since6 = { hasShipments: true, hasWholeBackup: true }
 const since7 = { ...since6, hasChores: true, hasInbox: true }
+const since8 = { ...since7, hasTasks: true, isDumpNoticed: true }
 const releases = [
   { name: "0.5.0", commit: "6224560", storesLocks: true },
   { name: "0.6.0", commit: "2c06835", ...since6 },
   { name: "0.7.0", commit: "95b108a", ...since7 },
-  { name: "0.8.0", commit: "5a818f3", ...since7, hasTasks: true, isDumpNoticed: true }
+  { name: "0.8.0", commit: "5a818f3", ...since8 },
+  { name: "0.9.0", commit: "b86f029", ...since8, dropsFollowed: true, isCopyNoticed: true }
 ]
 const rounds = Object.keys(orders)
 
@@ -161,10 +163,14 @@ const finishTasks = async (node, { taskKeys }) => {
   await hasTaskStates(node)
 
   const texts = () => attempts.map(({ text }) => text)
-  const keyed = ["replacement", "fail and retry", "fail for good", "hang followed", "follower"]
+  // from 0.9.0 on, a task that was cut off gives way to its follower
+  const followed = node.release.dropsFollowed ? [] : ["hang followed"]
+  const keyed = ["replacement", "fail and retry", "fail for good", ...followed, "follower"]
   await reaches(() => texts().toSorted(), [...keyed, ...serialTasks, ...delayedTasks].toSorted())
   deepStrictEqual(texts().filter((text) => serialTasks.includes(text)), serialTasks)
-  matches(Object.fromEntries(attempts.map(({ key, text }) => [text, key])), taskKeys)
+  for (const text of ["fail and retry", ...followed, serialTasks[0]]) {
+    deepStrictEqual(attempts.find((attempt) => attempt.text === text).key, taskKeys[text])
+  }
 }
 
 const hasActors = async (node, recorded) => {
@@ -216,7 +222,8 @@ const billsAgain = async (node) => {
 /** Lets nodes finish the work of the actors in their store. */
 const finish = async (nodes, recorded) => {
   await whenReady(nodes)
-  if (recorded.isRestored) await nodes[0].run(nodes[0].DurableActors.resume("store")) // it begins paused
+  // a restored store begins paused, and so does an unpacked folder that knows its former place
+  if (recorded.isRestored || nodes[0].release.isCopyNoticed) await nodes[0].run(nodes[0].DurableActors.resume("store"))
   await repair(nodes[0], { force: true }) // the dead letters are older than the keys of any calls
   await endsOpenTransactions(nodes[0])
   await hasActors(nodes[0], recorded)
