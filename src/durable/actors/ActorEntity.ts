@@ -1,8 +1,8 @@
 /**
- * Actors as entities of `@effect/cluster`: the package finds the runner of an entity, starts it with its first request
+ * Actors as entities of Effect Cluster: the cluster finds the runner of an entity, starts it with its first request
  * and stops it when it is idle; an actor handles its requests.
  *
- * Each active entity is one actor. Its requests enter the mailbox in the order in which they arrive; the package
+ * Each active entity is one actor. Its requests enter the mailbox in the order in which they arrive; the cluster
  * delivers those that arrive while the entity starts in any order. The supervision of the actor decides about crashes.
  *
  * | what happens | the sender of the request |
@@ -20,9 +20,9 @@
  *
  * @example
  * ```ts
- * import { Entity } from "@effect/cluster"
- * import { Rpc } from "@effect/rpc"
  * import { Schema } from "effect"
+ * import { Entity } from "effect/cluster"
+ * import { Rpc } from "effect/rpc"
  * import { Actor } from "synod"
  * import * as ActorEntity from "synod/durable/ActorEntity"
  *
@@ -46,6 +46,7 @@ import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type * as Rpc from "effect/rpc/Rpc"
 import type * as Scope from "effect/Scope"
 import type { AnyRequest, Asked, Behavior, Failure, Success, Tagged } from "../../actor/Actor.js"
 import { ActorTerminated, AskTimeout, MailboxFull } from "../../actor/ActorError.js"
@@ -55,8 +56,6 @@ import * as Supervision from "../../actor/Supervision.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as EntityActor from "../../services/effect-cluster/internal/entityActor.js"
 import { Occupy } from "../../services/effect-cluster/internal/occupancy.js"
-import type { AnyRpc } from "../../services/effect-cluster/internal/rpc.js"
-import { annotationsOf } from "../../services/effect-cluster/internal/rpc.js"
 import * as DurableActor from "./DurableActor.js"
 import { DurableActors } from "./DurableActors.js"
 import { targetOf } from "./internal/calls/calls.js"
@@ -79,14 +78,12 @@ type Served<M extends Tagged> = { readonly [Tag in M["_tag"]]: Handles<Extract<M
 type Answers<M extends Tagged> = { readonly [Tag in M["_tag"]]: Success<Extract<M, { readonly _tag: Tag }>> }
 
 /** An Effect counts as a Stream of one value, so the types of the handlers would let an actor answer with a stream. */
-type Answered<Rpcs extends AnyRpc> = { readonly [Rpc in Rpcs as Rpc["_tag"]]: Entity.Replier.Success<Rpc> }
+type Answered<Rpcs extends Rpc.Any> = { readonly [One in Rpcs as One["_tag"]]: Entity.Replier.Success<One> }
 
 /** Refuses an actor that has no message for a request of the entity, or one with other types. */
-type Serves<Rpcs extends AnyRpc, M extends Tagged> = [Served<M>, Answers<M>] extends
+type Serves<Rpcs extends Rpc.Any, M extends Tagged> = [Served<M>, Answers<M>] extends
   [Entity.HandlersFrom<Rpcs>, Answered<Rpcs>] ? unknown
   : { readonly "the actor needs a message with the name, payload, success and error of each request": never }
-
-declare const register: Sharding["Type"]["registerEntity"]
 
 /**
  * The services that the Schemas of the requests need.
@@ -94,10 +91,7 @@ declare const register: Sharding["Type"]["registerEntity"]
  * @since 0.9.0
  * @category models
  */
-export type Needs<Rpcs extends AnyRpc> = Exclude<
-  Effect.Services<ReturnType<typeof register<string, Rpcs, Entity.HandlersFrom<Rpcs>, never>>>,
-  Scope.Scope
->
+export type Needs<Rpcs extends Rpc.Any> = Rpc.ServicesServer<Rpcs> | Rpc.Middleware<Rpcs>
 
 /** A message class, which has its tag also as a static field. */
 type MessageClass = (new(payload: unknown) => Tagged) & { readonly _tag: string }
@@ -115,8 +109,8 @@ const messagesOf = (requests: Iterable<string>, classes: ReadonlyArray<unknown>)
   }))
 
 /** Returns the tags of the persisted requests. */
-const persistedOf = (requests: Iterable<AnyRpc>): ReadonlySet<string> =>
-  new Set([...requests].filter((rpc) => Context.get(annotationsOf(rpc), Persisted)).map(({ _tag }) => _tag))
+const persistedOf = (requests: Iterable<Rpc.Any>): ReadonlySet<string> =>
+  new Set([...requests].filter((rpc) => Context.get(rpc.annotations, Persisted)).map(({ _tag }) => _tag))
 
 type Handler = (request: { readonly payload: unknown }) => Effect.Effect<unknown, unknown>
 
@@ -153,9 +147,9 @@ type Local = Scope.Scope | Entity.CurrentAddress | Entity.CurrentRunnerAddress
  *
  * @example
  * ```ts
- * import { Entity } from "@effect/cluster"
- * import { Rpc } from "@effect/rpc"
  * import { Schema } from "effect"
+ * import { Entity } from "effect/cluster"
+ * import { Rpc } from "effect/rpc"
  * import { Actor, Supervision } from "synod"
  * import * as ActorEntity from "synod/durable/ActorEntity"
  *
@@ -172,7 +166,7 @@ type Local = Scope.Scope | Entity.CurrentAddress | Entity.CurrentRunnerAddress
  * @since 0.2.0
  * @category layers
  */
-export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged, E, R>(
+export const layer = <Type extends string, Rpcs extends Rpc.Any, M extends Tagged, E, R>(
   entity: Entity.Entity<Type, Rpcs>,
   behavior: Behavior<M, E, R> & Serves<Rpcs, M>,
   options: Options = {}
@@ -183,7 +177,7 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
   const persisted = persistedOf(entity.protocol.requests.values())
   const build = (stops: Map<string, Microtask.Latch>) =>
     Effect.gen(function*() {
-      // the package starts an idle entity again while it still stops, and `stopping` may save what `initial` loads
+      // the cluster starts an idle entity again while it still stops, and `stopping` may save what `initial` loads
       const { entityId } = yield* Entity.CurrentAddress
       yield* stops.get(entityId)?.await ?? Effect.void
       const stopped = new Microtask.Latch()
@@ -226,9 +220,9 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
  *
  * @example
  * ```ts
- * import { Entity } from "@effect/cluster"
- * import { Rpc } from "@effect/rpc"
  * import { Layer, Schema } from "effect"
+ * import { Entity } from "effect/cluster"
+ * import { Rpc } from "effect/rpc"
  * import { Actor, DurableActor, DurableActors } from "synod"
  * import * as ActorEntity from "synod/durable/ActorEntity"
  *
@@ -246,7 +240,7 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
  * @since 0.3.0
  * @category layers
  */
-export const layerDurable = <Type extends string, Rpcs extends AnyRpc, M extends Tagged>(
+export const layerDurable = <Type extends string, Rpcs extends Rpc.Any, M extends Tagged>(
   entity: Entity.Entity<Type, Rpcs>,
   type: DurableActor.Type<M> & Serves<Rpcs, M>,
   { mailboxCapacity = 1_024, maxIdleTime }: Pick<Options, "mailboxCapacity" | "maxIdleTime"> = {}
@@ -260,7 +254,7 @@ export const layerDurable = <Type extends string, Rpcs extends AnyRpc, M extends
       const target = targetOf(yield* DurableActors, type, ref.id)
       const handlers = Object.fromEntries(Array.from(messages, ([tag, Message]) => [
         tag,
-        (request: Envelope.Request<AnyRpc>) =>
+        (request: Envelope.Request<Rpc.Any>) =>
           Effect.flatMap(
             keyOfRequest(target, request, persisted.has(tag), startedAt),
             (key) => execute(ref, new Message(request.payload), key)

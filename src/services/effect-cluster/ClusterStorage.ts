@@ -1,5 +1,5 @@
 /**
- * The durable storages of `@effect/cluster` without a database: runners, shard locks and messages are replicated state
+ * The durable storages of Effect Cluster without a database: runners, shard locks and messages are replicated state
  * machines, over any consensus algorithm.
  *
  * Guarantee: no two runners hold a shard at the same time. A shard passes on at the earliest when `shardLockExpiration`
@@ -9,11 +9,11 @@
  * was paused for longer than the lease runs its entities until its next refresh is answered. If two runners have
  * handled a request, its first reply is stored.
  *
- * Needs `@effect/cluster` and its own peers, so the barrel does not have this module.
+ * Effect marks `effect/cluster` as unstable, so the barrel does not have this module.
  *
  * @example
  * ```ts
- * import { ShardingConfig } from "@effect/cluster"
+ * import { ShardingConfig } from "effect/cluster"
  * import { NodeClusterSocket } from "@effect/platform-node"
  * import { Layer } from "effect"
  * import { Network, Raft, Storage } from "synod"
@@ -66,6 +66,12 @@ export interface Options {
    * eighth of `maxStateBytes`.
    */
   readonly keyLifetime?: Duration.Input | undefined
+  /**
+   * Only for data from Effect 3, which gave the executions of `ClusterWorkflowEngine` other ids. Returns the idempotency
+   * key of a workflow for its payload as JSON, or undefined if no earlier execution can have that key. It is not needed
+   * if each key is one field of its payload.
+   */
+  readonly workflowKey?: ((workflow: string, payload: Record<string, unknown>) => string | undefined) | undefined
 }
 
 /**
@@ -73,7 +79,7 @@ export interface Options {
  *
  * @example
  * ```ts
- * import { MessageStorage } from "@effect/cluster"
+ * import { MessageStorage } from "effect/cluster"
  * import { Layer } from "effect"
  * import * as ClusterStorage from "synod/services/ClusterStorage"
  *
@@ -94,11 +100,11 @@ export const layerRunners = (
  *
  * @example
  * ```ts
- * import { MessageStorage } from "@effect/cluster"
+ * import { MessageStorage } from "effect/cluster"
  * import { Config, Layer } from "effect"
  * import * as ClusterStorage from "synod/services/ClusterStorage"
  *
- * const runners = ClusterStorage.layerRunnersConfig({ prefix: Config.string("CLUSTER") })
+ * const runners = ClusterStorage.layerRunnersConfig({ prefix: Config.String("CLUSTER") })
  * const storage = Layer.merge(runners, MessageStorage.layerNoop)
  * ```
  *
@@ -114,7 +120,7 @@ export const layerRunnersConfig = (
  *
  * @example
  * ```ts
- * import { RunnerStorage, ShardingConfig } from "@effect/cluster"
+ * import { RunnerStorage, ShardingConfig } from "effect/cluster"
  * import { Layer } from "effect"
  * import * as ClusterStorage from "synod/services/ClusterStorage"
  *
@@ -126,11 +132,11 @@ export const layerRunnersConfig = (
  * @category layers
  */
 export const layerMessages = (
-  { keyLifetime = Duration.infinity, maxBytes = 67_108_864, prefix = "cluster" }: Options = {}
+  { keyLifetime = Duration.infinity, maxBytes = 67_108_864, prefix = "cluster", workflowKey }: Options = {}
 ): Layer.Layer<MessageStorage, StartError, Consensus> => {
   if (!(maxBytes > 0)) throw new RangeError(`ClusterStorage: maxBytes must be a positive number, got ${maxBytes}`)
   const keyMinutes = Math.ceil(clampedMillis(keyLifetime) / 60_000)
-  return Layer.effect(MessageStorage, Messages.make(`${prefix}-messages`, maxBytes, keyMinutes)).pipe(
+  return Layer.effect(MessageStorage, Messages.make(`${prefix}-messages`, maxBytes, keyMinutes, workflowKey)).pipe(
     Layer.provide(Snowflake.layerGenerator)
   )
 }
@@ -140,11 +146,11 @@ export const layerMessages = (
  *
  * @example
  * ```ts
- * import { RunnerStorage } from "@effect/cluster"
+ * import { RunnerStorage } from "effect/cluster"
  * import { Config, Layer } from "effect"
  * import * as ClusterStorage from "synod/services/ClusterStorage"
  *
- * const messages = ClusterStorage.layerMessagesConfig({ maxBytes: Config.integer("MESSAGE_BYTES") })
+ * const messages = ClusterStorage.layerMessagesConfig({ maxBytes: Config.Int("MESSAGE_BYTES") })
  * const storage = Layer.merge(messages, RunnerStorage.layerMemory)
  * ```
  *
@@ -160,7 +166,7 @@ export const layerMessagesConfig = (
  *
  * @example
  * ```ts
- * import { ShardingConfig } from "@effect/cluster"
+ * import { ShardingConfig } from "effect/cluster"
  * import { Layer } from "effect"
  * import * as ClusterStorage from "synod/services/ClusterStorage"
  *
@@ -182,13 +188,13 @@ export const layer = (
  *
  * @example
  * ```ts
- * import { ShardingConfig } from "@effect/cluster"
+ * import { ShardingConfig } from "effect/cluster"
  * import { Config, Layer } from "effect"
  * import * as ClusterStorage from "synod/services/ClusterStorage"
  *
  * const storage = ClusterStorage.layerConfig({
- *   prefix: Config.string("CLUSTER"),
- *   maxBytes: Config.withDefault(Config.integer("MESSAGE_BYTES"), 268_435_456)
+ *   prefix: Config.String("CLUSTER"),
+ *   maxBytes: Config.withDefault(Config.Int("MESSAGE_BYTES"), 268_435_456)
  * }).pipe(Layer.provide(ShardingConfig.layerFromEnv()))
  * ```
  *

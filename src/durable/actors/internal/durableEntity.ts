@@ -37,12 +37,12 @@ export const execute = (
       : DurableActor.tell(ref, message, options)
     for (let attempt = 1;; attempt++) {
       const result = yield* Effect.result(call)
-      if (result._tag === "Right" || !isPassing(result.left)) {
-        return yield* Effect.catchIf(result, isUndeclared, Effect.die)
+      if (result._tag === "Success" || !isPassing(result.failure)) {
+        return yield* Effect.catchIf(Effect.fromResult(result), isUndeclared, Effect.die)
       }
       if (attempt === 1) {
         yield* ObservedLog.warning(
-          `ActorEntity: ${message._tag} for ${ref.type} is tried again: ${safe(result.left.message)}`
+          `ActorEntity: ${message._tag} for ${ref.type} is tried again: ${safe(result.failure.message)}`
         )
       }
       yield* Durations.sleep(pauseMillis)

@@ -160,7 +160,10 @@ const messageCommand: Schema.Codec<Messages.Command> = Schema.Union([
   TaggedStruct("Part", { message: String, number: Number, text: String }),
   TaggedStruct("Join", { count: Number, command: Schema.Union([submit, reply]) }),
   TaggedStruct("Tick", { minute: Number }),
-  TaggedStruct("KeepKeys", { bytes: Number, minutes: Number })
+  TaggedStruct("KeepKeys", { bytes: Number, minutes: Number }),
+  TaggedStruct("Inherit", {}),
+  TaggedStruct("ResetIf", { id: String, reply: String }),
+  TaggedStruct("Delete", { replies: Array(Struct({ id: String, reply: String })) })
 ])
 
 const messageResult: Schema.Codec<Messages.Result> = Schema.Union([
@@ -172,7 +175,8 @@ const messageResult: Schema.Codec<Messages.Result> = Schema.Union([
   TaggedStruct("Evicted", {}),
   TaggedStruct("TooManyKeys", {}),
   TaggedStruct("TooManySignals", {}),
-  TaggedStruct("SignalsDropped", { count: Number, key: String })
+  TaggedStruct("SignalsDropped", { count: Number, key: String }),
+  TaggedStruct("Deleted", { count: Number })
 ])
 
 const ids: Part<true> = persistentMap(present)
@@ -211,16 +215,24 @@ const secondState: StateCodec<Tables.SecondState> = stateCodec(2, fromSchema(Str
 const generations = Array(Struct({ number: Number, bytes: Number, minute: Number }))
 const thirdHead = { ...secondHead, minute: Number, generations, earlyDays: Array(Number) }
 const thirdMaps = { ...secondMaps, buckets: persistentMap(text) }
-const thirdState: StateCodec<Omit<Tables.State, "keyBytes" | "keyMinutes">> = stateCodec(
+const thirdState: StateCodec<Omit<Tables.State, "keyBytes" | "keyMinutes" | "isInherited">> = stateCodec(
   3,
   fromSchema(Struct(thirdHead)),
   thirdMaps
 )
 
 const fourthHead = { ...thirdHead, keyBytes: Number, keyMinutes: Number }
-const fourthState: StateCodec<Tables.State> = stateCodec(4, fromSchema(Struct(fourthHead)), thirdMaps)
+const fourthState: StateCodec<Omit<Tables.State, "isInherited">> = stateCodec(
+  4,
+  fromSchema(Struct(fourthHead)),
+  thirdMaps
+)
 
-const codecOf = ({ keyBytes, minute, reserve }: Tables.State) => {
+const fifthHead = { ...fourthHead, isInherited: UndefinedOr(Boolean) }
+const fifthState: StateCodec<Tables.State> = stateCodec(5, fromSchema(Struct(fifthHead)), thirdMaps)
+
+const codecOf = ({ isInherited, keyBytes, minute, reserve }: Tables.State) => {
+  if (isInherited !== undefined) return fifthState
   if (keyBytes > 0) return fourthState
   return minute > 0 ? thirdState : reserve > 0 ? secondState : firstState
 }
@@ -233,7 +245,8 @@ const messageState: Codec<Tables.State> = {
   decode: (reader) => {
     const layout = reader.u8()
     reader.offset--
-    return { ...Tables.initial, ...([firstState, secondState, thirdState][layout - 1] ?? fourthState).decode(reader) }
+    const codec = [firstState, secondState, thirdState, fourthState][layout - 1] ?? fifthState
+    return { ...Tables.initial, ...codec.decode(reader) }
   }
 }
 

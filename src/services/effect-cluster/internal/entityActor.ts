@@ -13,6 +13,7 @@ import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as FiberSet from "effect/FiberSet"
 import { constUndefined, constVoid } from "effect/Function"
 import type * as Scope from "effect/Scope"
@@ -26,11 +27,12 @@ import { isRequest } from "../../../actor/internal/DeclaredFailures.js"
 import { Delivery, Note } from "../../../actor/internal/Envelope.js"
 import { RemoteAsker } from "../../../actor/internal/fiber.js"
 import { CLOSED } from "../../../actor/internal/Status.js"
+import { onlyError } from "../../../fibers/Causes.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import * as Durations from "../../../time/Durations.js"
-import { isByServer } from "./departure.js"
 import * as Occupancy from "./occupancy.js"
+import { isStop } from "./retry.js"
 
 export interface EntityActor {
   /** Sends a message that is not persisted. A request fails if the actor ends. */
@@ -69,7 +71,9 @@ export const make = <E>(
     let actor = yield* Effect.orDie(spawn)
     // After `entityTerminationTimeout` no reply is stored, and the next runner gets the shard. So the handler must end.
     let isOverdue = false
-    const untilStop = Effect.onError((cause) => Effect.sync(() => isOverdue ||= isByServer(cause)))
+    const untilStop = Effect.onError((cause) =>
+      Effect.map(Effect.fiberId, (id) => void (isOverdue ||= isStop(cause, id)))
+    )
     yield* Effect.addFinalizer(() => system.stop(actor, { within: isOverdue ? 0 : undefined }))
 
     const pending = new Set<Pending>()
@@ -137,8 +141,8 @@ export const make = <E>(
     const isBusy = () => pending.size > 0 || hasWork(cellOf(actor))
     const progress = Effect.suspend(() => pending.size > 0 ? isSettled.await : endOfMailbox(cellOf(actor)))
     const { handler, occupy } = yield* Occupancy.make(isBusy, progress)
-    const tell = yield* makeTell(deliver, occupy, replacer)
-    const occupyAfter = afterLast(Effect.when(occupy, isBusy))
+    const tell = yield* makeTell(deliver, occupy, Fiber.join(replacer))
+    const occupyAfter = afterLast(Effect.when(occupy, Effect.sync(isBusy)))
     const serve = (request: Effect.Effect<unknown, unknown>) => occupyAfter(untilStop(request))
     return {
       send: (message) => serve(isRequest(message) ? ask(message as Tagged & AnyRequest) : tell(message)),
@@ -176,11 +180,11 @@ const makeTell = (deliver: Deliver, occupy: Effect.Effect<boolean>, closing: Eff
       const delivery = runFork(Effect.interruptible(Effect.ignore(deliver(message, () => hasEntered.openUnsafe()))))
       delivery.addObserver(() => hasEntered.openUnsafe())
       return hasEntered.await.pipe(
-        Effect.andThen(Effect.flatMap(occupy, (isOccupied) => isOccupied ? Effect.void : delivery.await)),
+        Effect.andThen(
+          Effect.flatMap(occupy, (isOccupied) => isOccupied ? Effect.void : Microtask.awaitFiber(delivery))
+        ),
         Effect.flatMap(() => refusal ?? Effect.void),
-        Effect.onInterrupt(() =>
-          Effect.andThen(Effect.fiberIdWith((id) => delivery.interruptAsFork(id)), delivery.await)
-        )
+        Effect.onInterrupt(() => Fiber.interrupt(delivery))
       )
     }
     return (message: Tagged) => Effect.suspend(() => refusal ?? tell(message))
@@ -196,7 +200,7 @@ const afterLast = (last: Effect.Effect<unknown>) => {
     Effect.acquireUseRelease(
       Effect.sync(() => requests++),
       () => request,
-      () => Effect.when(last, () => --requests === 0)
+      () => Effect.when(last, Effect.sync(() => --requests === 0))
     )
 }
 
@@ -234,7 +238,7 @@ const persistently = <E>(spawn: Effect.Effect<Ref, E>): Effect.Effect<Ref, Spawn
 const offer = (cell: Cell, one: Pending): void => {
   const { asker, end, message } = one
   const onOutcome = (outcome: Exit.Exit<unknown, unknown>): void => {
-    const error = Exit.isFailure(outcome) && outcome.cause._tag === "Fail" ? outcome.cause.error : undefined
+    const error = Exit.isFailure(outcome) ? onlyError(outcome.cause) : undefined
     const isOwnEnd = error instanceof ActorTerminated && error.address.incarnation === cell.incarnation &&
       error.address.node === cell.system.node
     if (!isOwnEnd || (delivery.isStarted && error.reason._tag === "Failed")) return end(outcome)

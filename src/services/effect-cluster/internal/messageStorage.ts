@@ -1,13 +1,17 @@
 /**
- * `MessageStorage` of @effect/cluster, based on the machine of `clusterMessages`.
+ * `MessageStorage` of Effect Cluster, based on the machine of `messages.ts`.
  *
  * The node that runs the entities of a shard remembers which messages it has delivered to them. This is not replicated,
  * so reading messages writes nothing, and the messages of a shard that moves are delivered again.
  *
  * @internal
  */
+import * as Cause from "effect/Cause"
 import { PersistenceError } from "effect/cluster/ClusterError"
+import { Abandon, WithTransaction } from "effect/cluster/ClusterSchema"
 import { CurrentAddress } from "effect/cluster/Entity"
+import type { Encoded as Envelope, PartialRequestEncoded as RequestEnvelope } from "effect/cluster/Envelope"
+import { primaryKeyByAddress } from "effect/cluster/Envelope"
 import {
   type Encoded,
   makeEncoded,
@@ -15,36 +19,33 @@ import {
   type SaveResult,
   SaveResultEncoded
 } from "effect/cluster/MessageStorage"
-import { ShardId } from "effect/cluster/ShardId"
-import { Generator, Snowflake } from "effect/cluster/Snowflake"
+import type { Encoded as Reply } from "effect/cluster/Reply"
+import * as ShardId from "effect/cluster/ShardId"
+import { Sharding } from "effect/cluster/Sharding"
+import { Generator, Snowflake, timestamp } from "effect/cluster/Snowflake"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
-import { join } from "../../../core/Names.js"
+import { WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import * as Durations from "../../../time/Durations.js"
 import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
 import { Consensus } from "../../consensus/ReplicatedStateMachine.js"
 import { messagesMachine } from "./codecs.js"
-import {
-  remoteCallsOf,
-  withMovedShards,
-  withoutFalseInterrupts,
-  withRemoteCalls,
-  withResumptions
-} from "./departure.js"
+import { remoteCallsOf, withRemoteCalls } from "./departure.js"
+import { isEvicted } from "./eviction.js"
+import type { Executions, KeyOf } from "./inherited.js"
+import { makeExecutions, readEnvelope, readReply } from "./inherited.js"
 import type { Command, CommandOf, Origin, Result, State, Waiting } from "./messages.js"
-import { waitingOf } from "./messages.js"
+import { deletionOf, waitingOf } from "./messages.js"
 import * as Proposals from "./proposals.js"
-import { AlreadyReplied, MissingRequests, withRefusals } from "./replies.js"
-import { whileRefused } from "./retry.js"
+import { MissingRequests, withRefusals } from "./replies.js"
+import { isStopping, isTemporary, whileRefused } from "./retry.js"
 import type { Request } from "./tables.js"
-import { isSuspension, parentOf, workflowKey, workflowOf } from "./workflows.js"
+import { addressText, isSuspension, parentOf, workflowKey, workflowOf } from "./workflows.js"
 
-type Envelope = Parameters<Encoded["saveEnvelope"]>[0]["envelope"]
-type Reply = Parameters<Encoded["saveReply"]>[0]
-type Delivery = Effect.Success<ReturnType<Encoded["unprocessedMessages"]>>[number]
-type Address = Parameters<Encoded["resetAddress"]>[0]
+type Saving = Parameters<Encoded["saveEnvelope"]>[0]
+type Selection = NonNullable<Parameters<Encoded["unprocessedMessages"]>[2]>
 
 /** A message that its entity has not finished after this time is delivered again. */
 const againMillis = 600_000
@@ -59,24 +60,17 @@ interface Mark {
 /** The messages that were delivered to the entities of this node, by shard and message. */
 class Deliveries {
   private readonly marks = new Map<string, Map<string, Mark>>()
-  /**
-   * The requests whose final reply is being stored, or was stored since the present read began. The package ignores a
-   * delivery of those, so after a reset they must wait for the next read.
-   */
-  private readonly answers = new Map<string, "storing" | "stored">()
 
-  answer<A, E>(request: string, store: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    const mark = (status: "storing" | "stored") => Effect.sync(() => void this.answers.set(request, status))
-    return Effect.ensuring(Effect.andThen(mark("storing"), store), mark("stored"))
-  }
-
-  beginRead(): void {
-    for (const [request, status] of this.answers) if (status === "stored") this.answers.delete(request)
-  }
-
-  /** The messages of these shards that were not delivered yet, in the order in which they were saved. */
-  take(state: State, shards: ReadonlyArray<string>, time: number, now: number): ReadonlyArray<Waiting> {
-    const taken: Array<Waiting> = []
+  /** The first messages of these shards that were not delivered yet, in the order in which they were saved. */
+  take(
+    state: State,
+    shards: ReadonlyArray<string>,
+    { addresses, limit = Infinity }: Selection,
+    time: number,
+    now: number
+  ): ReadonlyArray<Waiting> {
+    const wanted = addresses && new Set(addresses.map((address) => `${address.shardId} ${addressText(address)}`))
+    const due: Array<{ readonly waiting: Waiting; readonly request: string; readonly marks: Map<string, Mark> }> = []
     for (const shard of shards) {
       const unfinished = state.unfinished.get(shard)
       if (unfinished === undefined) {
@@ -86,17 +80,18 @@ class Deliveries {
       const marks = this.marksOf(shard)
       for (const [id, { request }] of marks) if (!unfinished.has(request)) marks.delete(id)
       for (const [id] of unfinished) {
-        if (this.answers.has(id)) continue
         const request = state.requests.get(id)!
+        if (wanted?.has(`${shard} ${request.address}`) === false) continue
         for (const waiting of waitingOf(id, request, time)) {
           const mark = marks.get(waiting.id)
-          if (mark?.since === waiting.since && now - mark.at < againMillis) continue
-          marks.set(waiting.id, { request: id, address: request.address, since: waiting.since, at: now })
-          taken.push(waiting)
+          if (mark?.since !== waiting.since || now - mark.at >= againMillis) due.push({ waiting, request: id, marks })
         }
       }
     }
-    return taken.sort((a, b) => a.at - b.at)
+    return due.sort((a, b) => a.waiting.at - b.waiting.at).slice(0, limit).map(({ marks, request, waiting }) => {
+      marks.set(waiting.id, { request, address: waiting.address, since: waiting.since, at: now })
+      return waiting
+    })
   }
 
   private marksOf(shard: string): Map<string, Mark> {
@@ -109,37 +104,28 @@ class Deliveries {
     for (const shard of shards) this.marks.delete(shard)
   }
 
-  resetAddress(shard: string, address: string): void {
-    const marks = this.marks.get(shard)
-    if (marks === undefined) return
-    for (const [id, mark] of marks) if (mark.address === address) marks.delete(id)
+  reset(isReset: (mark: Mark) => boolean): void {
+    for (const marks of this.marks.values()) {
+      for (const [id, mark] of marks) if (isReset(mark)) marks.delete(id)
+    }
   }
 }
-
-const addressText = (
-  { entityId, entityType }: { readonly entityType: string; readonly entityId: string }
-): string => join("/", entityType, entityId)
 
 const isSuspended = (reply: Reply): boolean =>
   reply._tag === "WithExit" && reply.exit._tag === "Success" && isSuspension(reply.exit.value)
 
-/** A second tag with the key of `WorkflowInstance`, because this package does not depend on @effect/workflow. */
-const Workflow = Context.Service<{ readonly workflow: { readonly name: string }; readonly executionId: string }>(
-  "@effect/workflow/WorkflowEngine/WorkflowInstance"
-)
-
 /** Who sends a request, according to the services of the sending fiber. */
-const originOf = (envelope: Envelope & { readonly _tag: "Request" }, services: Context.Context<never>): Origin => {
-  const instance = Option.getOrUndefined(Context.getOption(services, Workflow))
+const originOf = (envelope: RequestEnvelope, services: Context.Context<never>): Origin => {
+  const instance = Option.getOrUndefined(Context.getOption(services, WorkflowInstance))
   const entity = Option.getOrUndefined(Context.getOption(services, CurrentAddress))
   return {
-    parent: parentOf(envelope) ?? (instance && workflowKey(instance.workflow.name, instance.executionId)),
+    parent: parentOf(envelope) ?? (instance && workflowKey(instance.workflow._tag, instance.executionId)),
     sender: entity && addressText(entity)
   }
 }
 
 const commandOf = (
-  { deliverAt, envelope, primaryKey }: Parameters<Encoded["saveEnvelope"]>[0],
+  { deliverAt, envelope, primaryKey }: Saving,
   services: Context.Context<never>,
   maxBytes: number
 ): CommandOf<"Submit" | "Control"> => {
@@ -162,11 +148,12 @@ const commandOf = (
   return { _tag: "Control", id: envelope.requestId, kind: envelope._tag, reply, envelope: text }
 }
 
-// these texts were written by `JSON.stringify` from values of the same types
-const readReply = (body: string): Reply => JSON.parse(body) as Reply
-const readDelivery = ({ envelope, reply }: Waiting): Delivery => ({
-  envelope: JSON.parse(envelope) as Envelope,
-  lastSentReply: Option.map(Option.fromNullishOr(reply), readReply)
+const replyOf = (body: string | undefined, address: string): Option.Option<Reply> =>
+  body === undefined ? Option.none() : Option.some(readReply(body, address))
+
+const readDelivery = ({ address, envelope, reply }: Waiting) => ({
+  envelope: readEnvelope(envelope),
+  lastSentReply: replyOf(reply, address)
 })
 
 const fail = (message: string): Effect.Effect<never, PersistenceError> =>
@@ -187,7 +174,7 @@ const tooManySignals = ({ early, requests }: State): string => {
 }
 
 const savedOf = (
-  options: Parameters<Encoded["saveEnvelope"]>[0],
+  options: Saving,
   result: Result,
   maxBytes: number,
   missingRequests: MissingRequests
@@ -196,7 +183,7 @@ const savedOf = (
     case "Duplicate":
       return Effect.succeed(SaveResultEncoded.Duplicate({
         originalId: Snowflake(result.original),
-        lastReceivedReply: Option.map(Option.fromNullishOr(result.reply), readReply)
+        lastReceivedReply: replyOf(result.reply, addressText(options.envelope.address))
       }))
     case "Evicted":
       return Effect.succeed(SaveResultEncoded.Duplicate({
@@ -212,26 +199,46 @@ const savedOf = (
   }
 }
 
-/** An error would be the final result of a workflow, so the operations of a workflow wait. */
-const refail = <A, E>(operation: Effect.Effect<A, E>): Effect.Effect<A, PersistenceError> =>
-  Effect.flatMap(Effect.serviceOption(Workflow), (instance) =>
-    Option.isNone(instance)
-      ? PersistenceError.refail(operation)
-      : whileRefused(`ClusterStorage: workflow ${instance.value.workflow.name}`, PersistenceError.refail(operation)))
+/** Tells Effect that the next owner of the shard does the work. */
+const abandon = Effect.failCause(Cause.annotate(Cause.interrupt(), Abandon.annotation))
 
-/** A signal resumes its workflow with a reset. The engine ignores an error of it, and the workflow stays suspended. */
-const waitInEntity = (reset: Effect.Effect<void, PersistenceError>): Effect.Effect<void, PersistenceError> =>
-  Effect.flatMap(
-    Effect.serviceOption(CurrentAddress),
-    (entity) =>
-      Option.isNone(entity) ? reset : whileRefused(`ClusterStorage: a reset by ${entity.value.entityType}`, reset)
+/**
+ * An error would be the final result of a workflow, so the operations of a workflow wait. So do the resets of entities,
+ * because the engine ignores some of their errors. The engine also repeats operations without interruption, which would
+ * keep a runner without a majority from stopping. Those are abandoned.
+ */
+const refail = <A, E>(operation: Effect.Effect<A, E>, kind?: "reset"): Effect.Effect<A, PersistenceError> =>
+  Effect.contextWith((services: Context.Context<never>) => {
+    const attempt = PersistenceError.refail(operation)
+    const entity = Option.getOrUndefined(Context.getOption(services, CurrentAddress))
+    const workflow = Option.getOrUndefined(Context.getOption(services, WorkflowInstance))?.workflow._tag
+    const what = workflow === undefined ? entity && kind && `a reset by ${entity.entityType}` : `workflow ${workflow}`
+    const patient = what === undefined ? attempt : whileRefused(`ClusterStorage: ${what}`, attempt)
+    if (entity === undefined || workflowOf({ address: entity }) === undefined) return patient
+
+    const hasLostShard = () =>
+      Option.exists(Context.getOption(services, Sharding), (sharding) => !sharding.hasShardId(entity.shardId))
+    return Effect.catchIf(
+      patient,
+      ({ cause }) => isTemporary(cause) && hasLostShard(),
+      (error) => Effect.flatMap(isStopping, (isOver) => isOver ? abandon : Effect.fail(error))
+    )
+  })
+
+const noTransactions = (what: string): Effect.Effect<never> =>
+  Effect.die(
+    new Error(
+      `ClusterStorage has no transactions, and cannot roll back ${what}. Remove the annotation WithTransaction, and ` +
+        "make the handler idempotent, or use ActorEntity.layerDurable, which commits a state together with its answer"
+    )
   )
 
 export const make = (
   name: string,
   wishedBytes: number,
-  keyMinutes: number
-): Effect.Effect<MessageStorage["Type"], StartError, Consensus | Generator | Scope.Scope> =>
+  keyMinutes: number,
+  keyOf?: KeyOf
+): Effect.Effect<MessageStorage["Service"], StartError, Consensus | Generator | Scope.Scope> =>
   Effect.gen(function*() {
     const consensus = yield* Consensus
     let limit = Infinity
@@ -239,55 +246,98 @@ export const make = (
     const proposals = yield* Proposals.make(replica, wishedBytes, keyMinutes)
     limit = proposals.stateBytes
     const now = yield* Durations.makeStopwatch
-    const generator = yield* Generator
-    const storage = yield* makeEncoded(encodedOf(replica, proposals, new MissingRequests(generator, now), now))
-    // in doubt a request is not cancelled
-    const isRepeatable = (id: Snowflake) =>
-      Effect.orElseSucceed(
-        replica.read(({ requests }) => !requests.has(String(id)) || requests.get(String(id))!.key !== undefined),
-        () => true
-      )
-    const guarded = withRemoteCalls(withRefusals(withMovedShards(storage), generator), remoteCallsOf(consensus))
-    return withoutFalseInterrupts(withResumptions(guarded, generator), isRepeatable, now)
+    const ids = yield* Generator
+    const executions = makeExecutions((f) => replica.read(f), keyOf)
+    const plain = yield* makeEncoded(encodedOf(replica, proposals, executions, ids, now))
+    const storage: typeof plain = {
+      ...plain,
+      // the entity would restart for ever, so the sender is refused
+      saveRequest: (message) =>
+        Context.get(message.annotations, WithTransaction)
+          ? noTransactions(`${message.envelope.tag} of ${message.envelope.address.entityType}`)
+          : plain.saveRequest(message),
+      requestIdForPrimaryKey: (key) =>
+        Effect.flatMap(
+          refail(executions.find(key.address)),
+          (earlier) =>
+            plain.requestIdForPrimaryKey(
+              earlier._tag === "Stored" ? { ...key, address: plainly(earlier.address) } : key
+            )
+        )
+    }
+    return withRemoteCalls(withRefusals(storage, ids), remoteCallsOf(consensus))
   })
+
+/** A key is made from the type and the id of an address, which are the same texts in both forms. */
+const plainly = (address: Envelope["address"]) => address as Parameters<typeof primaryKeyByAddress>[0]["address"]
+
+/** The same message for another execution of its workflow. */
+const readdressed = ({ deliverAt, envelope, primaryKey }: Saving, address: Envelope["address"]): Saving => ({
+  envelope: { ...envelope, address },
+  primaryKey: primaryKey?.replace(`/${envelope.address.entityId}/`, `/${address.entityId}/`) ?? null,
+  deliverAt
+})
 
 const encodedOf = (
   replica: Proposals.Messages,
-  { maxBytes, propose: proposeWhole, store }: Proposals.Proposals,
-  missingRequests: MissingRequests,
+  { maxBytes, propose, store }: Proposals.Proposals,
+  executions: Executions<unknown>,
+  ids: Generator["Service"],
   now: () => number
 ): Encoded => {
   const deliveries = new Deliveries()
+  const missingRequests = new MissingRequests(ids, now)
 
-  const propose = (command: () => Command) =>
-    Effect.suspend(() => {
-      const one = command()
-      return one._tag === "Submit" || one._tag === "Reply" ? store(one) : proposeWhole(one)
-    }).pipe(
-      refail,
-      Effect.tap(({ _tag }) =>
-        _tag === "Incomplete" ? fail("storing the parts of the message took too long") : Effect.void
-      )
+  const proposal = (command: Command) =>
+    command._tag === "Submit" || command._tag === "Reply" ? store(command) : propose(command)
+  const whole = (storing: Effect.Effect<Result, PersistenceError>) =>
+    Effect.tap(
+      storing,
+      ({ _tag }) => _tag === "Incomplete" ? fail("storing the parts of the message took too long") : Effect.void
     )
   const read = <A>(f: (state: State) => A) => refail(replica.read(f))
   const repliesOf = (ids: ReadonlyArray<string>, isWanted: (reply: Request["replies"][number]) => boolean) =>
-    Effect.map(read(({ requests }) => ids.map((id) => requests.get(id)?.replies)), (found) => ({
-      replies: found.flatMap((replies) => replies?.filter(isWanted) ?? []).map(({ body }) => readReply(body)),
+    Effect.map(read(({ requests }) => ids.map((id) => requests.get(id))), (found) => ({
+      replies: found.flatMap((one) =>
+        one?.replies.filter(isWanted).map(({ body }) => readReply(body, one.address)) ?? []
+      ),
       missing: ids.filter((_, index) => found[index] === undefined)
     }))
 
-  return {
-    saveEnvelope: (options) =>
-      Effect.flatMap(
-        Effect.flatMap(Effect.context<never>(), (services) => propose(() => commandOf(options, services, maxBytes))),
-        (result) =>
-          result._tag === "TooManySignals"
-            ? Effect.flatMap(read(tooManySignals), fail)
-            : savedOf(options, result, maxBytes, missingRequests)
+  const save = (saving: Saving) =>
+    Effect.flatMap(
+      whole(
+        refail(
+          Effect.contextWith((services: Context.Context<never>) => proposal(commandOf(saving, services, maxBytes)))
+        )
       ),
+      (result) =>
+        result._tag === "TooManySignals"
+          ? Effect.flatMap(read(tooManySignals), fail)
+          : savedOf(saving, result, maxBytes, missingRequests)
+    )
+  const copySignal = (signal: RequestEnvelope, address: Envelope["address"]) =>
+    save({
+      envelope: { ...signal, address, requestId: String(ids.nextUnsafe()) },
+      primaryKey: primaryKeyByAddress({
+        address: plainly(address),
+        tag: signal.tag,
+        id: (signal.payload as { readonly name: string }).name
+      }),
+      deliverAt: null
+    })
+
+  return {
+    saveEnvelope: (saving) =>
+      Effect.flatMap(refail(executions.find(saving.envelope.address, saving.envelope)), (earlier) => {
+        if (earlier._tag === "Stored") return save(readdressed(saving, earlier.address))
+        if (earlier._tag === "Evicted") return savedOf(saving, earlier, maxBytes, missingRequests)
+        const copies = Effect.forEach(earlier.signals, (signal) => copySignal(signal, saving.envelope.address))
+        return Effect.andThen(copies, save(saving))
+      }),
     saveReply: (reply) =>
       Effect.flatMap(
-        propose(() => ({
+        whole(PersistenceError.refail(store({
           _tag: "Reply",
           id: reply.requestId,
           reply: reply.id,
@@ -295,29 +345,40 @@ const encodedOf = (
           isSuspended: isSuspended(reply),
           body: JSON.stringify(reply),
           maxBytes
-        })),
+        }))),
         ({ _tag }) =>
-          _tag === "Replied"
-            ? new PersistenceError({ cause: new AlreadyReplied(reply.requestId) })
-            : Effect.void
-      ).pipe((saving) => reply._tag === "Chunk" ? saving : deliveries.answer(reply.requestId, saving)),
-    clearReplies: (id) => waitInEntity(Effect.asVoid(propose(() => ({ _tag: "Reset", id: String(id) })))),
+          _tag === "Replied" ? fail(`request ${reply.requestId} already has this reply from another run`) : Effect.void
+      ),
+    clearReplies: (request, { expectedReplyId } = {}) => {
+      const id = String(request)
+      const reset: Command = expectedReplyId === undefined
+        ? { _tag: "Reset", id }
+        : { _tag: "ResetIf", id, reply: String(expectedReplyId) }
+      return Effect.asVoid(refail(propose(reset), "reset"))
+    },
     requestIdForPrimaryKey: (key) =>
       Effect.map(read(({ keys }) => keys.get(key)), (id) => Option.map(Option.fromNullishOr(id), Snowflake)),
+    requestsForAddress: ({ address, tag }) =>
+      Effect.map(
+        read(({ addresses, requests }) =>
+          Array.from(addresses.get(addressText(address)) ?? [], ([id]) => requests.get(id)!)
+        ),
+        (found) =>
+          found.filter((request) => !isEvicted(request))
+            .map(({ envelope }) => readEnvelope(envelope) as RequestEnvelope)
+            .filter((envelope) => envelope.tag === tag)
+      ),
     repliesFor: (ids) =>
       Effect.map(
         repliesOf(ids, ({ isAcknowledged }) => !isAcknowledged),
         ({ missing, replies }) => [...replies, ...missingRequests.repliesFor(missing)]
       ),
     repliesForUnfiltered: (ids) => Effect.map(repliesOf(ids, () => true), ({ replies }) => replies),
-    unprocessedMessages: (shards, time) =>
-      Effect.suspend(() => {
-        deliveries.beginRead()
-        return Effect.map(
-          read((state) => deliveries.take(state, shards, time, now())),
-          (taken) => taken.map(readDelivery)
-        )
-      }),
+    unprocessedMessages: (shards, time, selection = {}) =>
+      Effect.map(
+        read((state) => deliveries.take(state, shards, selection, time, now())),
+        (taken) => taken.map(readDelivery)
+      ),
     unprocessedMessagesById: (ids, time) =>
       Effect.map(
         read(({ requests }) =>
@@ -328,10 +389,25 @@ const encodedOf = (
         ),
         (waiting) => waiting.map(readDelivery)
       ),
-    resetAddress: (address: Address) =>
-      Effect.sync(() => deliveries.resetAddress(address.shardId.toString(), addressText(address))),
-    clearAddress: (address: Address) =>
-      Effect.asVoid(propose(() => ({ _tag: "Clear", address: addressText(address) }))),
-    resetShards: (shards) => Effect.sync(() => deliveries.resetShards(shards))
+    resetRequests: (requests) => {
+      const texts = new Set(requests.map(String))
+      return Effect.sync(() => deliveries.reset(({ request }) => texts.has(request)))
+    },
+    resetAddresses: (addresses) => {
+      const texts = new Set(addresses.map(addressText))
+      return Effect.sync(() => deliveries.reset(({ address }) => texts.has(address)))
+    },
+    resetShards: (shards) => Effect.sync(() => deliveries.resetShards(shards)),
+    clearAddress: (address) => Effect.asVoid(refail(propose({ _tag: "Clear", address: addressText(address) }))),
+    deleteProcessed: ({ completedBefore, entityType, limit }) =>
+      Effect.gen(function*() {
+        const prefix = addressText({ entityType, entityId: "" })
+        const isOld = (reply: string) => timestamp(Snowflake(reply)) < completedBefore
+        const deletion = yield* read((state) => deletionOf(state, prefix, isOld, limit))
+        if (deletion.replies.length === 0) return 0
+        const result = yield* refail(propose(deletion))
+        return result._tag === "Deleted" ? result.count : 0
+      }),
+    withTransaction: () => noTransactions("a handler")
   }
 }

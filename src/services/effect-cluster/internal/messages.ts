@@ -12,7 +12,7 @@
  */
 import * as Eviction from "./eviction.js"
 import type { Control, Request, Sent, State } from "./tables.js"
-import { isFinished, sizeOf, Tables, totalBytes } from "./tables.js"
+import { hasEarlierWork, isFinished, sizeOf, Tables, totalBytes } from "./tables.js"
 import { isRun, isSignal, runsOnce, storedParentOf } from "./workflows.js"
 
 export { initial, type State } from "./tables.js"
@@ -75,6 +75,12 @@ export type Command =
   | { readonly _tag: "Tick"; readonly minute: number }
   /** Sets the space for the primary keys of evicted requests, and their lifetime. */
   | { readonly _tag: "KeepKeys"; readonly bytes: number; readonly minutes: number }
+  /** Precedes the first message of Effect 4. */
+  | { readonly _tag: "Inherit" }
+  /** `Reset`, if this is still the last reply of the request. */
+  | { readonly _tag: "ResetIf"; readonly id: string; readonly reply: string }
+  /** Removes finished requests with their keys, if these are still their last replies. */
+  | { readonly _tag: "Delete"; readonly replies: ReadonlyArray<{ readonly id: string; readonly reply: string }> }
 
 export type CommandOf<Tag extends Command["_tag"]> = Extract<Command, { readonly _tag: Tag }>
 
@@ -93,6 +99,7 @@ export type Result =
   | { readonly _tag: "TooManyKeys" }
   | { readonly _tag: "TooManySignals" }
   | { readonly _tag: "SignalsDropped"; readonly count: number; readonly key: string }
+  | { readonly _tag: "Deleted"; readonly count: number }
 
 export const apply = (state: State, command: Command): readonly [State, Result] => {
   const tables = new Tables(state)
@@ -152,6 +159,16 @@ const execute = (tables: Tables, command: Command): Result => {
       tables.digests.keyBytes = Math.max(1, command.bytes)
       tables.digests.keyMinutes = command.minutes
       return done
+    case "Inherit":
+      tables.isInherited ??= hasEarlierWork(tables.finish())
+      return done
+    case "ResetIf":
+      return isLastReply(tables, command) ? reset(tables, command.id) : done
+    case "Delete": {
+      const deleted = command.replies.filter((one) => isLastReply(tables, one) && !isNeeded(tables, one.id))
+      for (const { id } of deleted) tables.remove(id)
+      return { _tag: "Deleted", count: deleted.length }
+    }
   }
 }
 
@@ -290,6 +307,35 @@ const reply = (tables: Tables, { body, id, isSuspended, maxBytes, reply, sequenc
   return done
 }
 
+const isLastReply = (tables: Tables, { id, reply }: { readonly id: string; readonly reply: string }): boolean =>
+  tables.requests.get(id)?.replies.at(-1)?.id === reply
+
+/** Whether a request is unfinished, or an open workflow may repeat it. */
+const isNeeded = (tables: Tables, id: string): boolean => {
+  const request = tables.requests.get(id)!
+  return !isFinished(request) || tables.isOpen(request.heldBy) || tables.holders.get(id) !== undefined
+}
+
+/** The command that deletes up to `limit` requests of the entities with a prefix, if their final replies are old. */
+export const deletionOf = (
+  state: State,
+  prefix: string,
+  isOld: (reply: string) => boolean,
+  limit: number
+): CommandOf<"Delete"> => {
+  const tables = new Tables(state)
+  const replies: Array<{ readonly id: string; readonly reply: string }> = []
+  for (const [address, ids] of state.addresses) {
+    if (!address.startsWith(prefix)) continue
+    for (const [id] of ids) {
+      if (replies.length >= limit) return { _tag: "Delete", replies }
+      const reply = state.requests.get(id)!.replies.at(-1)?.id
+      if (reply !== undefined && !isNeeded(tables, id) && isOld(reply)) replies.push({ id, reply })
+    }
+  }
+  return { _tag: "Delete", replies }
+}
+
 const reset = (tables: Tables, id: string): Result => {
   const request = tables.requests.get(id)
   if (request === undefined || Eviction.isEvicted(request)) return done
@@ -312,6 +358,7 @@ const clear = (tables: Tables, address: string): Result => {
 /** A message that waits for its entity. `since` distinguishes a request after a reset from the earlier delivery. */
 export interface Waiting {
   readonly id: string
+  readonly address: string
   readonly at: number
   readonly since: number
   readonly envelope: string
@@ -324,16 +371,17 @@ export interface Waiting {
  * was interrupted. An acknowledgement counts only for that chunk, and not for one before it.
  */
 export const waitingOf = (id: string, request: Request, now: number): ReadonlyArray<Waiting> => {
-  const { at, controls, deliverAt, envelope, replies, since } = request
+  const { address, at, controls, deliverAt, envelope, replies, since } = request
   if (isFinished(request) || (deliverAt !== undefined && deliverAt > now)) return none
   const isInterrupted = controls.some(({ kind }) => kind === "Interrupt")
   const isUnacknowledged = replies.some(({ isAcknowledged }) => !isAcknowledged)
   if (isUnacknowledged && !isInterrupted) return none
-  const waiting: Array<Waiting> = [{ id, at, since, envelope, reply: replies.at(-1)?.body }]
+  const waiting: Array<Waiting> = [{ id, address, at, since, envelope, reply: replies.at(-1)?.body }]
   for (const control of controls) {
     if (control.kind === "AckChunk" && isUnacknowledged) continue
     waiting.push({
       id: `${id} ${control.kind}`,
+      address,
       at: control.at,
       since: control.at,
       envelope: control.envelope,

@@ -1,7 +1,7 @@
 /**
  * Keeps an entity active while its actor has work for which no sender waits.
  *
- * @effect/cluster knows only the requests without a reply. So a busy entity sends itself a request, which ends with the
+ * Effect Cluster knows only the requests without a reply. So a busy entity sends itself a request, which ends with the
  * work. Meanwhile the entity is not idle, and a stop waits for it up to `entityTerminationTimeout`. `Entity.keepAlive`
  * would need a message storage, and would not delay a stop.
  *
@@ -14,6 +14,8 @@ import * as Effect from "effect/Effect"
 import * as Headers from "effect/http/Headers"
 import * as Option from "effect/Option"
 import * as Rpc from "effect/rpc/Rpc"
+import type { CodecFor } from "effect/rpc/RpcSerialization"
+import * as Schema from "effect/Schema"
 import { makeMutex } from "../../../fibers/Waits.js"
 
 /** The request that a busy entity sends to itself. It never leaves its runner. */
@@ -42,10 +44,11 @@ export const make = (
             requestId,
             address,
             tag: Occupy._tag,
-            payload: undefined,
+            payload: null,
             headers: Headers.empty
           },
           lastSentReply: Option.none(),
+          codecFor: Schema.toCodecJson as CodecFor,
           respond: () => Effect.void
         })
       ))
@@ -55,7 +58,9 @@ export const make = (
     })
     const alone = makeMutex()
     return {
-      occupy: alone(Effect.map(Effect.unless(Effect.exit(request), () => isOccupied), () => isOccupied)),
+      occupy: alone(
+        Effect.map(Effect.suspend(() => isOccupied ? Effect.void : Effect.exit(request)), () => isOccupied)
+      ),
       handler: () => {
         isOccupied = true
         return untilIdle

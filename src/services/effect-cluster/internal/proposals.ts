@@ -71,6 +71,7 @@ export const make = (
       yield* replica.propose({ _tag: "Upgrade", reserve })
       yield* replica.propose({ _tag: "KeepKeys", bytes: Math.floor(stateBytes / 8), minutes: keyMinutes })
       yield* replica.propose({ _tag: "Tick", minute: 1 })
+      yield* replica.propose({ _tag: "Inherit" })
       isUpgraded = true
     }).pipe(Effect.retry({ while: isUnsupported, schedule: untilMet }))
     const propose = (command: Command): Proposal =>
@@ -82,7 +83,7 @@ export const make = (
         Effect.catchIf(isTooLarge, () => inParts(replica, command, partBytes)),
         Effect.catchIf(isFull, refuseHuge(command))
       )
-    // The package repeats a reply with another id, which the machine takes for the reply of another run. The same
+    // Effect repeats a reply with another id, which the machine takes for the reply of another run. The same
     // command is harmless.
     const insist = (command: Store): Proposal =>
       Effect.catchIf(attempt(command), isUnknown, (unknown) => {

@@ -1,59 +1,57 @@
 /**
  * Gives a caller an error when its reply cannot be stored, or is gone.
  *
- * @effect/cluster tries a few times to store a reply, and then forgets it while the caller still waits. So a reply
- * that can never be stored is replaced with a defect that says why.
+ * Effect Cluster tries for ever to store a final reply, while the caller waits. So a reply that can never be stored is
+ * replaced with a defect that says why.
  *
  * @internal
  */
-import type { MalformedMessage, PersistenceError } from "effect/cluster/ClusterError"
-import { Uninterruptible } from "effect/cluster/ClusterSchema"
+import { MalformedMessage, type PersistenceError } from "effect/cluster/ClusterError"
+import { isUninterruptibleForServer } from "effect/cluster/ClusterSchema"
 import { AckChunk, Interrupt } from "effect/cluster/Envelope"
 import { type Incoming, IncomingEnvelope, IncomingRequest } from "effect/cluster/Message"
 import type { MessageStorage } from "effect/cluster/MessageStorage"
-import { type ReplyEncoded, ReplyWithContext } from "effect/cluster/Reply"
+import { type Encoded, ReplyWithContext, serialize } from "effect/cluster/Reply"
 import type { Generator } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
+import type * as Rpc from "effect/rpc/Rpc"
+import { defectsOf } from "../../../fibers/Causes.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { Unavailable } from "../../consensus/ReplicatedStateMachine.js"
-import { isGivenUp, whileRefused } from "./retry.js"
-import type { AnyRpc } from "./rpc.js"
-import { annotationsOf } from "./rpc.js"
+import { whileRefused } from "./retry.js"
 
-type Storage = MessageStorage["Type"]
-
-/** The cause of the `PersistenceError` for a reply that another run of the request has stored first. */
-export class AlreadyReplied extends Error {
-  constructor(request: string) {
-    super(`request ${request} already has this reply from another run`)
-  }
-}
+type Storage = MessageStorage["Service"]
 
 /** Returns a storage whose requests are answered with a defect if their reply is refused. */
-export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage => {
+export const withRefusals = (storage: Storage, ids: Generator["Service"]): Storage => {
   /** Messages for streams whose caller has got such a defect. The next read of the storage delivers them. */
   const endings: Array<IncomingEnvelope> = []
 
-  const guarded = <R extends AnyRpc>(message: Incoming<R>): Incoming<R> => {
+  const guarded = <R extends Rpc.Any>(message: Incoming<R>): Incoming<R> => {
     if (message._tag !== "IncomingRequest") return message
-    const { envelope, lastSentReply } = message
+    const { codecFor, envelope, lastSentReply } = message
     const { address, requestId } = envelope
     let isRefused = false
+    let hasWarned = false
     const what = `the reply to ${envelope.tag} of ${address.entityType}`
-    const save = (reply: ReplyWithContext<R>) =>
-      Effect.catchIf(
-        whileRefused(`ClusterStorage: ${what}`, storage.saveReply(reply)),
-        ({ cause }) => cause instanceof AlreadyReplied && reply.reply._tag === "WithExit",
-        // the callers that wait at this runner then read the first reply
-        () => storage.unregisterReplyHandler(requestId)
-      )
+    const warn = ({ cause }: MalformedMessage | PersistenceError) => {
+      if (hasWarned || !(cause instanceof Unavailable && cause.reason === "Full")) return Effect.void
+      hasWarned = true
+      return ObservedLog.warning(`ClusterStorage: ${what} waits: ${cause.message}`)
+    }
+    const save = (reply: ReplyWithContext<R>) => {
+      if (reply.reply._tag === "WithExit") return Effect.tapError(storage.saveReply(reply), warn)
+      // Effect would store a defect for a chunk that it cannot encode, and the stream would wait for its acknowledgement
+      const saving = whileRefused(`ClusterStorage: ${what}`, storage.saveReply(reply))
+      return Effect.andThen(serialize(reply, codecFor), saving)
+    }
     const discard = ({ reply, rpc }: ReplyWithContext<R>) =>
       Effect.sync(() => {
         isRefused = true
         if (reply._tag !== "Chunk") return
-        const fields = { id: ids.unsafeNext(), address, requestId }
-        // the package restarts an uninterruptible stream that is interrupted, so that one runs to its end
-        const runsOn = Uninterruptible.forServer(annotationsOf(rpc))
+        const fields = { id: ids.nextUnsafe(), address, requestId }
+        // Effect restarts an uninterruptible stream that is interrupted, so that one runs to its end
+        const runsOn = isUninterruptibleForServer(rpc.annotations)
         const ending = runsOn ? new AckChunk({ ...fields, replyId: reply.id }) : new Interrupt(fields)
         endings.push(new IncomingEnvelope({ envelope: ending }))
       })
@@ -63,27 +61,35 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage 
         return Effect.catchIf(save(reply), isPermanent, ({ cause }) => {
           const why = cause instanceof Error ? cause.message : String(cause)
           const defect = new Error(`ClusterStorage cannot store ${what}: ${why}`)
-          return save(ReplyWithContext.fromDefect({ id: ids.unsafeNext(), requestId, defect })).pipe(
+          return save(ReplyWithContext.fromDefect({ id: ids.nextUnsafe(), requestId, defect })).pipe(
             Effect.andThen(ObservedLog.error(defect.message)),
             Effect.andThen(discard(reply))
           )
         })
       })
-    // the package repeats a reply that has failed, also during a stop
-    let failure: MalformedMessage | PersistenceError | undefined
-    const respondOrGiveUp = (reply: ReplyWithContext<R>) =>
-      Effect.gen(function*() {
-        if (failure !== undefined && (yield* isGivenUp(failure.cause))) return yield* failure
-        yield* Effect.tapError(respond(reply), (error) => Effect.sync(() => void (failure = error)))
-      })
-    return new IncomingRequest({ envelope, lastSentReply, respond: respondOrGiveUp })
+    // the sender may not wait for the reply, or may be gone after an upgrade
+    const report = ({ reply }: ReplyWithContext<R>) => {
+      const [defect] = reply._tag === "WithExit" && reply.exit._tag === "Failure" ? defectsOf(reply.exit.cause) : []
+      return defect instanceof MalformedMessage
+        ? ObservedLog.error(`ClusterStorage: ${envelope.tag} of ${address.entityType} failed to decode`, defect.cause)
+        : Effect.void
+    }
+    return new IncomingRequest({
+      envelope,
+      lastSentReply,
+      codecFor,
+      respond: (reply) => Effect.andThen(respond(reply), report(reply))
+    })
   }
 
   return {
     ...storage,
-    unprocessedMessages: (shards) =>
-      Effect.map(storage.unprocessedMessages(shards), (messages) => [...endings.splice(0), ...messages.map(guarded)]),
-    unprocessedMessagesById: <R extends AnyRpc>(requests: Parameters<Storage["unprocessedMessagesById"]>[0]) =>
+    unprocessedMessages: (shards, options) =>
+      Effect.map(
+        storage.unprocessedMessages(shards, options),
+        (messages) => [...endings.splice(0), ...messages.map(guarded)]
+      ),
+    unprocessedMessagesById: <R extends Rpc.Any>(requests: Parameters<Storage["unprocessedMessagesById"]>[0]) =>
       Effect.map(storage.unprocessedMessagesById<R>(requests), (messages) => messages.map(guarded))
   }
 }
@@ -102,10 +108,10 @@ const patienceMillis = 5_000
 export class MissingRequests {
   private since: ReadonlyMap<string, number> = new Map()
 
-  constructor(private readonly ids: Generator["Type"], private readonly now: () => number) {}
+  constructor(private readonly ids: Generator["Service"], private readonly now: () => number) {}
 
   /** The defects for the requests that one poll has not found, if the earlier polls have not found them either. */
-  repliesFor(missing: ReadonlyArray<string>): ReadonlyArray<ReplyEncoded<AnyRpc>> {
+  repliesFor(missing: ReadonlyArray<string>): ReadonlyArray<Encoded> {
     const now = this.now()
     this.since = new Map(missing.map((id) => [id, this.since.get(id) ?? now]))
     return missing.filter((id) => now - this.since.get(id)! >= patienceMillis).map((requestId) => {
@@ -116,14 +122,14 @@ export class MissingRequests {
   }
 
   /** The reply to the repetition of an evicted request. */
-  evicted(requestId: string, key: string | null): ReplyEncoded<AnyRpc> {
+  evicted(requestId: string, key: string | null): Encoded {
     const message = `ClusterStorage no longer has the reply to ${key}. That request has finished, and does not run ` +
       "again. A higher maxBytes keeps replies longer"
     return this.defect(requestId, message)
   }
 
-  private defect(requestId: string, message: string): ReplyEncoded<AnyRpc> {
-    const exit = { _tag: "Failure", cause: { _tag: "Die", defect: { name: "Error", message } } } as const
-    return { _tag: "WithExit", id: String(this.ids.unsafeNext()), requestId, exit }
+  private defect(requestId: string, message: string): Encoded {
+    const exit = { _tag: "Failure", cause: [{ _tag: "Die", defect: { name: "Error", message } }] } as const
+    return { _tag: "WithExit", id: String(this.ids.nextUnsafe()), requestId, exit }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * `RunnerStorage` of @effect/cluster, based on the machine of `clusterRunners`.
+ * `RunnerStorage` of Effect Cluster, based on the machine of `runners.ts`.
  *
  * @internal
  */
@@ -16,7 +16,7 @@ import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
 import { Consensus } from "../../consensus/ReplicatedStateMachine.js"
 import { runnersMachine } from "./codecs.js"
 import { redirect, remoteCallsOf } from "./departure.js"
-import type { Command } from "./runners.js"
+import type { Command, Result, State } from "./runners.js"
 import { maxRunners, registered, Watch } from "./runners.js"
 
 /** How often the end of a lease is checked during it. */
@@ -24,7 +24,7 @@ const looksPerLease = 20
 
 export const make = (
   name: string
-): Effect.Effect<RunnerStorage["Type"], StartError, Consensus | ShardingConfig | Scope.Scope> =>
+): Effect.Effect<RunnerStorage["Service"], StartError, Consensus | ShardingConfig | Scope.Scope> =>
   Effect.gen(function*() {
     const config = yield* ShardingConfig
     if (!config.preemptiveShutdown) {
@@ -54,8 +54,25 @@ export const make = (
         })
       }).pipe(PersistenceError.refail)
 
+    // A refresh renews all locks of a runner, also those of an earlier process or of an `acquire` that has timed out. So
+    // a lock that the runner has not named for a whole lease is released, unless it was acquired again.
+    let strays = new Map<string, { readonly release: Command; readonly since: number }>()
+    const noteStrays = (address: string, named: ReadonlyArray<string>, { revision, shards }: Result) => {
+      const unnamed = new Set(shards).difference(new Set(named))
+      strays = new Map(Array.from(unnamed, (shard) => [
+        shard,
+        strays.get(shard) ?? { release: { _tag: "Release", address, shard, known: revision }, since: now() }
+      ]))
+    }
+
     const watch = new Watch()
     const look = Effect.gen(function*() {
+      const releases = [...strays].filter(([, { since }]) => now() - since >= lease)
+      for (const [shard] of releases) strays.delete(shard)
+      yield* Effect.forEach(releases, ([, { release }]) => replica.propose(release, { timeout: interval }), {
+        concurrency: "unbounded"
+      })
+
       const overdue = yield* replica.read((state) => watch.look(state, now()), { level: "stale" })
       if (overdue.length === 0 || (yield* replica.status).role !== "leader") return
       yield* Effect.forEach(overdue, (command) => replica.propose(command, { timeout: lease }), { discard: true })
@@ -81,9 +98,9 @@ export const make = (
         ),
       // the first thing that a runner does when it stops
       unregister: (address) =>
-        Effect.tap(
+        Effect.andThen(
           redirect(remoteCallsOf(consensus)),
-          propose(() => ({ _tag: "Unregister", address, known }), patience)
+          Effect.asVoid(propose(() => ({ _tag: "Unregister", address, known }), patience))
         ),
       setRunnerHealth: (address, isHealthy) =>
         Effect.asVoid(propose(() => ({ _tag: "SetHealth", address, isHealthy }))),
@@ -91,12 +108,17 @@ export const make = (
         Effect.map(propose(() => ({ _tag: "Acquire", address, lease, shards }), interval), (result) => [
           ...result.shards
         ]),
-      // includes shards that the runner does not know to hold, so that it releases them
-      refresh: (address, shards) =>
-        Effect.map(propose(() => ({ _tag: "Refresh", address, lease }), interval), (result) => {
-          const held = new Set(result.shards)
-          return [...shards.filter((shard) => held.delete(shard)), ...held]
-        }),
+      refresh: (address, shards, { heartbeat = true } = {}) => {
+        // each final reply first asks for its lock, which needs no write
+        if (!heartbeat) {
+          const heldIn = ({ locks }: State) => shards.filter((shard) => locks.get(shard)?.address === address)
+          return PersistenceError.refail(replica.read(heldIn, { timeout: interval }))
+        }
+        return Effect.map(propose(() => ({ _tag: "Refresh", address, lease }), interval), (result) => {
+          noteStrays(address, shards, result)
+          return [...new Set(shards).intersection(new Set(result.shards))]
+        })
+      },
       release: (address, shard) => Effect.asVoid(propose(() => ({ _tag: "Release", address, shard, known }), interval)),
       releaseAll: (address) =>
         Effect.asVoid(propose(() => ({ _tag: "Release", address, shard: undefined, known }), patience))

@@ -112,6 +112,8 @@ export interface SecondState extends FirstState {
 export interface State extends SecondState, DigestState {
   /** The newest place of `early` at the end of each recent day, the latest first. */
   readonly earlyDays: ReadonlyArray<number>
+  /** `hasEarlierWork` at the first command `Inherit`. */
+  readonly isInherited: boolean | undefined
 }
 
 const noSpan: Span = { oldest: 0, newest: 0, bytes: 0 }
@@ -136,12 +138,17 @@ export const initial: State = {
   parts: PersistentMap.empty(),
   partBytes: 0,
   earlyDays: [],
+  isInherited: undefined,
   minute: 0,
   generations: [],
   buckets: PersistentMap.empty(),
   keyBytes: 0,
   keyMinutes: 60
 }
+
+/** Whether Effect 3 has stored a request of a workflow, or has evicted any request with a key. */
+export const hasEarlierWork = ({ addresses, generations, isInherited }: State): boolean =>
+  isInherited ?? (generations.length > 0 || Array.from(addresses).some(([name]) => name.startsWith("Workflow%2F")))
 
 export const isFinished = ({ place }: Request): boolean => place !== undefined
 
@@ -200,6 +207,7 @@ export class Tables {
   revision: number
   reserve: number
   earlyDays: ReadonlyArray<number>
+  isInherited: boolean | undefined
   readonly requests: Draft<Request>
   readonly keys: Draft<string>
   readonly addresses: Draft<Ids>
@@ -219,6 +227,7 @@ export class Tables {
     this.revision = state.revision
     this.reserve = state.reserve
     this.earlyDays = state.earlyDays
+    this.isInherited = state.isInherited
     this.requests = PersistentMap.draft(state.requests)
     this.keys = PersistentMap.draft(state.keys)
     this.unfinished = PersistentMap.draft(state.unfinished)
@@ -257,6 +266,7 @@ export class Tables {
       parts: this.parts.finish(),
       partBytes: this.partBytes,
       earlyDays: this.earlyDays,
+      isInherited: this.isInherited,
       minute: this.digests.minute,
       generations: this.digests.generations,
       buckets: this.digests.buckets.finish(),

@@ -7,12 +7,13 @@
  *
  * @internal
  */
-import { hasProperty } from "effect/Predicate"
+import { hasProperty, isObject } from "effect/Predicate"
+import { join } from "../../../core/Names.js"
 
 /** The part of a request's envelope that says to which workflow it belongs. */
 export interface Envelope {
   readonly address: { readonly entityType: string; readonly entityId: string }
-  readonly payload: unknown
+  readonly payload?: unknown
 }
 
 interface Keys {
@@ -21,7 +22,11 @@ interface Keys {
 }
 
 const clockType = "Workflow/-/DurableClock"
-const parentField = "~@effect/workflow/parent"
+export const parentField = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
+/** The same field in a request of Effect 3. */
+export const earlierParentField = "~@effect/workflow/parent"
+
+export const addressText = ({ entityId, entityType }: Envelope["address"]): string => join("/", entityType, entityId)
 
 export const workflowKey = (name: string, executionId: string): string => `Workflow/${name}/${executionId}/run/`
 
@@ -36,7 +41,8 @@ export const parentOf = ({ address: { entityId, entityType }, payload }: Envelop
   if (entityType === clockType && hasProperty(payload, "workflowName")) {
     return workflowKey(String(payload.workflowName), entityId)
   }
-  const parent = entityType.startsWith("Workflow/") && hasProperty(payload, parentField) && payload[parentField]
+  if (!entityType.startsWith("Workflow/") || !isObject(payload)) return undefined
+  const parent = payload[parentField] ?? payload[earlierParentField]
   return hasProperty(parent, "workflowName") && hasProperty(parent, "executionId")
     ? workflowKey(String(parent.workflowName), String(parent.executionId))
     : undefined
@@ -61,7 +67,7 @@ export const runsOnce = ({ heldBy, key }: Keys): boolean =>
 /** Whether a request is the timer of a `DurableClock`. */
 export const isClock = ({ key }: Keys): boolean => key?.startsWith(`${clockType}/`) === true
 
-/** Whether a request began a cron job. Each start of the job's singleton repeats it. */
+/** Whether a request began a cron job in Effect 3, which repeated it at each start. Stored logs replay with this rule. */
 export const isCronStart = ({ key }: Keys): boolean =>
   key !== undefined && key.startsWith("ClusterCron/") && key.endsWith("/initial/run/")
 
