@@ -1,7 +1,7 @@
 // Compares the rate that `Benchmark` reports for durable counters with that of a plain loop, which runs in the process
 // of its node. They take turns in short rounds. It fails if they differ by more than a fifth.
 // usage: npm run build && node benchmarks/agreement.mjs
-import { Effect, Logger, LogLevel, Schema } from "effect"
+import { Effect, References, Schema } from "effect"
 import { spawn } from "node:child_process"
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -60,7 +60,7 @@ const plain = (folder, port) =>
     }
   }).pipe(
     Effect.provide(ActorNode.layer([Counter], { id: "a", peers: `a=127.0.0.1:${port}`, data: join(folder, "data") })),
-    Logger.withMinimumLogLevel(LogLevel.Error),
+    Effect.provideService(References.MinimumLogLevel, "Error"),
     Effect.runPromise
   ).finally(() => rmSync(folder, { recursive: true, force: true }))
 

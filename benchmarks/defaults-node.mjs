@@ -1,15 +1,15 @@
-// A node of defaults.mjs. It runs the package of the checkout that its first argument names, with the options in its second.
+// A node of defaults.mjs. It runs the package in the folder that its first argument names, with the options in its second.
 import { createRequire } from "node:module"
 import process from "node:process"
 
 const inFlight = 64
 const day = 86_400_000
 
-const require = createRequire(`${process.argv[2]}/effect4/build/`)
+const require = createRequire(`${process.argv[2]}/`)
 const load = (name) => import(require.resolve(name))
-const { Clock, Duration, Effect, Layer, Logger, ManagedRuntime, Schema } = await load("effect")
+const { Clock, Deferred, Duration, Effect, Layer, Logger, ManagedRuntime, Schema } = await load("effect")
 const { Activity, Workflow } = await load("effect/workflow")
-const { Actor, ActorNode, DurableActor } = await load("./dist/index.js")
+const { Actor, ActorNode, DurableActor, Task } = await load("./dist/index.js")
 const ActorWorkflows = await load("./dist/durable/ActorWorkflows.js")
 
 class Add extends Actor.Request("Add", { success: Schema.Int }) {}
@@ -26,6 +26,19 @@ const orders = Order.toLayer(({ n }) =>
   )
 )
 
+const Mail = Task.make("Mail", { payload: { n: Schema.Int } })
+const deliveries = new Map()
+const mailer = Mail.on(({ n }) => Deferred.succeed(deliveries.get(n), undefined))
+
+/** Adds a task, and waits until it runs. */
+const mail = (n) =>
+  Effect.gen(function*() {
+    deliveries.set(n, yield* Deferred.make())
+    yield* Task.add(Mail, { n })
+    yield* Deferred.await(deliveries.get(n))
+    deliveries.delete(n)
+  })
+
 let keys = 0
 const newKey = () => `order ${process.pid}-${keys++}`
 const sleep = (millis) => Effect.runPromise(Effect.sleep(millis))
@@ -33,6 +46,7 @@ const sleep = (millis) => Effect.runPromise(Effect.sleep(millis))
 const workloads = {
   plain: (n) => add(n, {}),
   keyed: (n) => add(n, { key: newKey() }),
+  task: mail,
   workflow: (n) => Order.execute({ id: newKey(), n })
 }
 
@@ -66,7 +80,7 @@ const skip = (millis) => {
 }
 
 const node = ManagedRuntime.make(
-  Layer.provideMerge(orders, ActorNode.layer([Counter, ActorWorkflows.engine()], options)).pipe(
+  Layer.provideMerge(orders, ActorNode.layer([Counter, mailer, ActorWorkflows.engine()], options)).pipe(
     Layer.provideMerge([Logger.layer([]), behind === 0 ? Layer.empty : Layer.succeed(Clock.Clock, lagging)])
   )
 )

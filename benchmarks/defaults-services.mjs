@@ -6,7 +6,7 @@ const inFlight = 64
 const itemCount = 1_000
 const messagesPerRally = 1_000
 
-const require = createRequire(`${process.argv[2]}/effect4/build/`)
+const require = createRequire(`${process.argv[2]}/`)
 const load = (name) => import(require.resolve(name))
 const { Deferred, Effect, Layer, Logger, ManagedRuntime, Schema } = await load("effect")
 const Synod = await load("./dist/index.js")
@@ -47,6 +47,12 @@ const makeRally = Effect.gen(function*() {
   })
 })
 
+class Add extends Actor.Request("Add", { success: Schema.Int }) {}
+
+const Counter = Actor.make("Counter", { messages: [Add], initial: () => 0 }).on({
+  Add: (count) => Actor.reply(count + 1, count + 1)
+})
+
 /** `prepare` returns the operation of one caller, which counts `weight` times. */
 const workloads = {
   put: () => ({
@@ -61,6 +67,10 @@ const workloads = {
     layer: ActorSystem.layerLocal(),
     prepare: Effect.map(makeRally, (rally) => () => rally),
     weight: messagesPerRally
+  }),
+  asks: () => ({
+    layer: ActorSystem.layerLocal(),
+    prepare: Effect.map(ActorSystem.spawn(Counter), (ref) => () => ActorRef.ask(ref, new Add()))
   }),
   propose: () =>
     proposing({

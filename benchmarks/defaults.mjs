@@ -1,29 +1,39 @@
-// Measures what the safe defaults cost. This checkout and another one take turns in short rounds.
-// It fails if a median ratio is below 0.7 for durable actors, or below 0.8 for puts, locks and plain actors.
-// usage: node benchmarks/defaults.mjs OTHER_CHECKOUT [OLD_KEYS] [ROW...], after `npm run pack:effect4` in both
-// The rows are keyed, workflow, secret, old-keys, put, lock, messages, propose and propose-array. Without any, all run.
+// Compares this checkout with another version of Synod. They take turns in short rounds. It fails if a median ratio is
+// below its floor, which by default is 0.7 for durable actors, and 0.8 for puts, locks and plain actors.
+// usage: node benchmarks/defaults.mjs OTHER [--floor RATIO] [OLD_KEYS] [ROW...], after `npm run build`
+// OTHER is a tarball or a built checkout. The rows are plain, keyed, task, workflow, secret, old-keys, put, lock,
+// messages, asks, propose and propose-array. Without any, all run.
 import { fork } from "node:child_process"
 import { randomBytes } from "node:crypto"
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
-import { join, resolve } from "node:path"
+import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
+import { parseArgs } from "node:util"
 import { freePorts } from "../scripts/support/processes.mjs"
+import { copyPackage } from "./harness/earlier.ts"
 
 const rounds = 9
 const roundMillis = 700
 const warmUpMillis = 3_000
 
 const root = fileURLToPath(new URL("..", import.meta.url))
-const other = resolve(process.argv[2])
+const { positionals: [source, ...words], values } = parseArgs({
+  options: { floor: { type: "string" } },
+  allowPositionals: true
+})
+if (source === undefined) throw new Error("name a tarball of Synod, or another built checkout")
+const givenFloor = values.floor === undefined ? undefined : Number(values.floor)
+if (Number.isNaN(givenFloor)) throw new Error(`--floor takes a ratio such as 0.9, and not ${values.floor}`)
 const isCount = (text) => /^\d/.test(text)
-const oldKeys = Number(process.argv.slice(3).find(isCount) ?? 1_000_000)
-const chosen = process.argv.slice(3).filter((text) => !isCount(text))
+const oldKeys = Number(words.find(isCount) ?? 1_000_000)
+const chosen = words.filter((text) => !isCount(text))
 
 // the temporary folder may be in memory
 mkdirSync(join(root, "build"), { recursive: true })
 const folder = mkdtempSync(join(root, "build", "defaults-"))
+const other = join(folder, "package")
 let stores = 0
 const newStore = () => join(folder, `${stores++}`)
 
@@ -69,10 +79,10 @@ const compare = async (name, workload, ours, theirs, floor = 0.7) => {
     `${name}: ${rateOf("own")} beside ${rateOf("earlier")} per second, ratio ${ratio.toFixed(2)}` +
       (Number.isNaN(cpuRatio) ? "" : ` (by processor time ${cpuRatio.toFixed(2)})`)
   )
-  if (ratio < floor) process.exitCode = 1
+  if (ratio < (givenFloor ?? floor)) process.exitCode = 1
 }
 
-const durableRows = { keyed: "keyed calls", workflow: "workflows" }
+const durableRows = { plain: "durable asks", keyed: "keyed calls", task: "tasks", workflow: "workflows" }
 
 const compareAlone = async (workloads, suffix, data) => {
   const nodes = [await start(root, { data }), await start(other, { data: newStore() })]
@@ -93,7 +103,7 @@ const compareBesideOldKeys = async () => {
   const filler = await start(root, { data, lostAfter: "1 hour" })
   console.log(await request(filler, { oldKeys }))
   await stop([filler])
-  await compareAlone(Object.keys(durableRows), ` beside ${oldKeys.toLocaleString("en")} old keys`, data)
+  await compareAlone(["keyed", "workflow"], ` beside ${oldKeys.toLocaleString("en")} old keys`, data)
 }
 
 const compareService = async (name, workload) => {
@@ -105,13 +115,16 @@ const compareService = async (name, workload) => {
 }
 
 const rows = {
+  plain: () => compareAlone(["plain"], "", newStore()),
   keyed: () => compareAlone(["keyed"], "", newStore()),
+  task: () => compareAlone(["task"], "", newStore()),
   workflow: () => compareAlone(["workflow"], "", newStore()),
   secret: compareWithSecret,
   "old-keys": compareBesideOldKeys,
   put: () => compareService("puts of KeyValue", "put"),
   lock: () => compareService("uncontended locks with their releases", "lock"),
   messages: () => compareService("messages between plain actors", "messages"),
+  asks: () => compareService("asks of plain actors", "asks"),
   propose: () => compareService("commands of a machine with a small state", "propose"),
   "propose-array": () => compareService("commands of a machine with an array of 1,000 items", "propose-array")
 }
@@ -119,6 +132,7 @@ const rows = {
 try {
   const unknown = chosen.find((row) => !Object.hasOwn(rows, row))
   if (unknown !== undefined) throw new Error(`there is no row ${unknown}: choose from ${Object.keys(rows).join(", ")}`)
+  copyPackage(source, other)
   for (const row of chosen.length > 0 ? chosen : Object.keys(rows)) await rows[row]()
 } finally {
   rmSync(folder, { recursive: true, force: true })

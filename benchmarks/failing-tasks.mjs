@@ -29,7 +29,7 @@ const deliver = ({ addedAt, body }, { attempt }) => {
 mkdirSync(new URL("../build", import.meta.url), { recursive: true })
 process.env.SYNOD_DATA = mkdtempSync(`${import.meta.dirname}/../build/failing-tasks-`)
 process.env.SYNOD_CREATE = "true"
-const quiet = Logger.remove(Logger.defaultLogger)
+const quiet = Logger.layer([])
 const runtime = ManagedRuntime.make(Layer.provide(ActorNode.layer([Hook.on(deliver)]), quiet))
 
 let heap = 0

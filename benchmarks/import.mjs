@@ -2,7 +2,7 @@
 // It needs an empty database. With `keys`, all tasks have keys, so each attempt first waits for the rows of its key.
 //
 //     node benchmarks/import.mjs POSTGRES_URL [ROWS] [keys]
-import { Effect, Layer, Logger, LogLevel, ManagedRuntime, Redacted, Schema } from "effect"
+import { Effect, Layer, ManagedRuntime, Redacted, References, Schema } from "effect"
 import process from "node:process"
 import { Client } from "pg"
 import { ActorNode, DurableActors, Task } from "synod/durable"
@@ -21,7 +21,7 @@ const node = ActorNode.layer([...types, SqlInbox.actor()], { postgresUrl: url, n
 const host = ManagedRuntime.make(node.pipe(
   Layer.provide(Layer.effectDiscard(SqlInbox.migrate)),
   Layer.provideMerge(PostgresClient.layer({ url: Redacted.make(url) })),
-  Layer.provide(Logger.minimumLogLevel(LogLevel.Warning))
+  Layer.provide(Layer.succeed(References.MinimumLogLevel, "Warn"))
 ))
 await host.runPromise(DurableActors.ready)
 

@@ -69,21 +69,6 @@ export const main = async (options: Options): Promise<void> => {
   }
 }
 
-const onEffect4 = ["pages", "headline", "actor", "durable", "gateway", "baseline"]
-
-/** Throws `UnknownName` if these options cannot run on Effect 4. The command asks before it builds that edition. */
-export const checkForEffect4 = (options: Options): void => {
-  const { against, rewrite, suites } = options
-  const isPossible = suites.length > 0 && suites.every((name) => onEffect4.includes(name))
-  if (!isPossible || against.length > 0 || rewrite === true) {
-    throw new UnknownName(
-      "--effect4 takes pages, headline, or the suites actor, durable, gateway and baseline, and no --against or --rewrite"
-    )
-  }
-  if (suites.includes("pages") || suites.includes("headline")) choosePublished(options)
-  else choose(options)
-}
-
 const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
 
 const run = async (options: Options, interruption: AbortSignal): Promise<void> => {
@@ -128,9 +113,7 @@ const runSuites = async (options: Options, interruption: AbortSignal): Promise<v
     const run = await measureOne(selected)
     if (run === undefined) continue
     runs.push(run)
-    // without its peers, a run on Effect 4 cannot replace a published one
-    const lacksPeers = options.effect4 === true && !covers([run], named(suite.groups, run.group, suite.name))
-    const part = partOf(options) || (lacksPeers ? ".part" : "")
+    const part = partOf(options)
     if (part === "") await publish(suite, run, options)
     else await store(suite.name + part, runs.filter((one) => one.suite === suite.name), options)
   }
@@ -209,8 +192,7 @@ const measuring = (plan: Plan, { json, resume, showProgress }: Options, interrup
     const { suite } = selected
     const implementations = selected.group.implementations.filter(isInstalled)
     if (!implementations.some(({ role }) => role === "ours")) return undefined
-    const here = { ...origin, machine: { ...origin.machine, ...suite.machine?.() } }
-    const done = resume === true ? stored(suite.name).filter((run) => originOf(run) === originOf(here)) : []
+    const done = resume === true ? stored(suite.name).filter((run) => originOf(run) === originOf(origin)) : []
     if (covers(done, { ...selected.group, implementations })) return undefined
     const group = await paced(selected)
     if (group === undefined) return undefined
@@ -231,7 +213,7 @@ const measuring = (plan: Plan, { json, resume, showProgress }: Options, interrup
     return {
       suite: suite.name,
       group: group.name,
-      ...here,
+      ...origin,
       basis: group.basis,
       settings: group.settings,
       ...(group.moreIsBetter !== undefined && { moreIsBetter: group.moreIsBetter }),

@@ -147,17 +147,6 @@ export const questions: { readonly [name: string]: Question } = {
     },
     only: ["ActorRef.ask", "spawn, one message, stop", "the same with an Effect", "actor", erlang, "xstate"]
   },
-  "editions": {
-    suite: "editions",
-    cases: {
-      "a keyed transfer over HTTP": { operations: 4_000 },
-      "ask from a fiber": {},
-      "remote asks, 256 in flight": { operations: 60_000 },
-      "effectful ring": { operations: 1_600_000 },
-      "Effect.gen ping-pong": {}
-    },
-    layout: "ratios"
-  },
   "store": {
     suite: "replicated",
     cases: {

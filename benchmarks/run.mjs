@@ -1,12 +1,10 @@
 // Compiles the benchmarks to build/bench and runs them. They import the package by its name, so they measure the dist
-// that is published. For Effect 4, scripts/effect4/bench.mjs compiles them.
+// that is published.
 import { buildSync } from "esbuild"
-import { execFile } from "node:child_process"
 import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath, pathToFileURL } from "node:url"
-import { promisify } from "node:util"
 import { showProgress } from "../scripts/progress.mjs"
 
 const here = fileURLToPath(new URL(".", import.meta.url))
@@ -48,26 +46,10 @@ const load = async (out) => {
   }
 }
 
-/** Each command runs the build, so that it measures the present source. */
-const loadForEffect4 = async () => {
-  process.stderr.write("synod bench: building the edition for Effect 4\n")
-  const stop = showProgress("synod bench: still building the edition for Effect 4", 10_000)
-  try {
-    const { stdout } = await promisify(execFile)(process.execPath, [join(here, "..", "scripts", "effect4", "bench.mjs")])
-    return await import(pathToFileURL(join(stdout.trim(), "main.js")).href)
-  } finally {
-    stop()
-  }
-}
-
 /** See Options in main.ts. */
 export const bench = async (given) => {
   // a listing must not delete the files of a measurement that is running
   const out = join(here, "..", "build", given.list ? "bench-list" : "bench")
-  const compiled = await load(out)
-  const options = { ...given, showProgress: (text) => showProgress(text, 10_000) }
-  const isBuilding = given.effect4 && !given.list
-  if (isBuilding) compiled.checkForEffect4(options)
-  const { main } = isBuilding ? await loadForEffect4() : compiled
-  await main(options)
+  const { main } = await load(out)
+  await main({ ...given, showProgress: (text) => showProgress(text, 10_000) })
 }

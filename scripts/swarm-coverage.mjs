@@ -80,7 +80,7 @@ try {
   const counts = await run()
   for (const path of Object.keys(metafile.outputs).map((output) => join(root, output))) {
     const name = relative(outdir, path).replaceAll("\\", "/")
-    if (!/(?<!\.e4)\.js$/.test(name) || !measured.test(name) || adapters.some((adapter) => adapter.test(name))) continue
+    if (!name.endsWith(".js") || !measured.test(name) || adapters.some((adapter) => adapter.test(name))) continue
     files.push({ file: name.replace(/js$/, "ts"), ...await branchesOf(path, counts) })
   }
 } finally {

@@ -1,7 +1,7 @@
 // Where rows run. A place takes the layer of some services, and gives the interface of a row: a name, and a layer that
 // starts the services on new, empty data.
-import { FetchHttpClient } from "@effect/platform"
 import { Context, Effect, Layer } from "effect"
+import { FetchHttpClient } from "effect/http"
 import assert from "node:assert/strict"
 import { randomBytes } from "node:crypto"
 import { mkdtempSync, writeFileSync } from "node:fs"
@@ -10,8 +10,7 @@ import process from "node:process"
 import { ClusterNode, Pbft } from "synod"
 import { Client } from "synod/client"
 import { root } from "../../scripts/package/manifest.mjs"
-import * as Processes from "../../scripts/support/processes.mjs"
-import { countServer, timedChild, until } from "./row.mjs"
+import { closingTogether, countServer, timedChild, until } from "./row.mjs"
 
 const secret = randomBytes(32).toString("hex")
 const command = join(root, "dist/cli/main.js")
@@ -22,10 +21,10 @@ export const newFolder = () => mkdtempSync(join(process.env.GROWTH_FOLDER, "run-
 export const newAddress = Effect.map(Effect.promise(() => Processes.freePorts(1)), ([port]) => `127.0.0.1:${port}`)
 
 /** The URL of the HTTP server of a place. */
-export class Endpoint extends Context.Tag("Endpoint")() {}
+export class Endpoint extends Context.Service()("Endpoint") {}
 
 /** The services of all members of a cluster, each as a Context. The row itself runs at the first. */
-export class Members extends Context.Tag("Members")() {}
+export class Members extends Context.Service()("Members") {}
 
 const isReady = Effect.map(ClusterNode.health, (health) => health.isReady)
 
@@ -45,7 +44,7 @@ export const onDisk = (services, through = "one node") => ({
 export const onPostgres = (services) => ({
   through: "PostgreSQL",
   needsPostgres: true,
-  layer: Layer.unwrapScoped(Effect.gen(function*() {
+  layer: Layer.unwrap(Effect.gen(function*() {
     yield* countServer(Number(process.env.GROWTH_POSTGRES_PID))
     const advertise = yield* newAddress
     return nodeWith(services, { postgresUrl, postgresSchema: newName(), secret, advertise, listen: advertise })
@@ -55,7 +54,7 @@ export const onPostgres = (services) => ({
 /** One node that serves the API for operators. */
 export const withAdminApi = (services) => ({
   through: "admin API",
-  layer: Layer.unwrapEffect(Effect.map(newAddress, (http) => {
+  layer: Layer.unwrap(Effect.map(newAddress, (http) => {
     const tokens = JSON.stringify([{ name: "growth", token: secret, grants: [{ role: "admin" }] }])
     return Layer.merge(nodeOnDisk(services, { http, tokens }), Layer.succeed(Endpoint, `http://${http}`))
   }))
@@ -66,12 +65,13 @@ const algorithms = { raft: "Raft", "multi-paxos": "Multi-Paxos", pbft: "PBFT" }
 /** Members in this process, which talk over TCP. */
 export const onCluster = (services, algorithm = "raft", through = algorithms[algorithm]) => ({
   through,
-  layer: Layer.scopedContext(Effect.gen(function*() {
+  layer: Layer.effectContext(Effect.gen(function*() {
     const ids = algorithm === "pbft" ? ["a", "b", "c", "d"] : ["a", "b", "c"]
     const peers = yield* Effect.all(Object.fromEntries(ids.map((id) => [id, newAddress])))
     const keysOf = algorithm === "pbft" ? writePbftKeys(ids) : () => ({})
-    const start = (id) => Layer.build(nodeOnDisk(services, { id, peers, secret, algorithm, ...keysOf(id) }))
-    const members = yield* Effect.parallelFinalizers(Effect.forEach(ids, start, { concurrency: "unbounded" }))
+    const start = (id) =>
+      Layer.build(Layer.fresh(nodeOnDisk(services, { id, peers, secret, algorithm, ...keysOf(id) })))
+    const members = yield* closingTogether(Effect.forEach(ids, start, { concurrency: "unbounded" }))
     return Context.add(members[0], Members, members)
   }))
 })
@@ -90,7 +90,7 @@ const writePbftKeys = (ids) => {
 /** A process of `synod node`, with its `Endpoint` and a `Client`. */
 export const atServer = (through) => ({
   through,
-  layer: Layer.unwrapScoped(Effect.gen(function*() {
+  layer: Layer.unwrap(Effect.gen(function*() {
     const { http, listen } = yield* Effect.all({ http: newAddress, listen: newAddress })
     const args = ["node", "--id", "a", "--listen", listen, "--peers", `a=${listen}`, "--http", http, "--data", "data"]
     const env = { ...process.env, SYNOD_SECRET: secret, SYNOD_CREATE: "true" }

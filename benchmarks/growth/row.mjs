@@ -1,5 +1,5 @@
 // What a row of the suite is made of: its constructors, its inputs, and the stopwatch for its timed work.
-import { Effect, Layer, Logger, Schedule } from "effect"
+import { Effect, Layer, Logger, Schedule, Scope } from "effect"
 import assert from "node:assert/strict"
 import { createHash } from "node:crypto"
 import process from "node:process"
@@ -82,6 +82,13 @@ export const each = (items, operation, concurrency = 64) => Effect.forEach(items
 
 export const timedEach = (items, operation, concurrency) => timed(items.length, each(items, operation, concurrency))
 
+/** The finalizers that this effect adds run at the same time. */
+export const closingTogether = (effect) =>
+  Effect.gen(function*() {
+    const scope = yield* Scope.fork(yield* Effect.scope, "parallel")
+    return yield* Scope.provide(effect, scope)
+  })
+
 /** Polls a function or an Effect until it gives true. The runner ends a row that waits too long. */
 export const until = (holds) =>
   Effect.repeat(Effect.isEffect(holds) ? holds : Effect.sync(holds), {
@@ -95,7 +102,7 @@ export const measure = async ({ layer, run }, size) => {
   await Effect.gen(() => run(size)).pipe(
     Effect.scoped,
     Effect.provide(layer),
-    Effect.provide(Logger.remove(Logger.defaultLogger)),
+    Effect.provide(Logger.layer([])),
     Effect.runPromise
   )
   assert.equal(timings.length, 1, "a row must time its work once")

@@ -1,38 +1,30 @@
-/** Runs our workloads on another version of this package: the built checkout that BENCH_BASELINE names. */
-import { cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
-import { join, resolve } from "node:path"
+/** Runs our workloads on another version of this package: the tarball or the built checkout that BENCH_BASELINE names. */
+import { cpSync } from "node:fs"
+import { basename, join } from "node:path"
 import process from "node:process"
-import { isEffect4, ownVersion, root } from "./Checkout.js"
+import { ownVersion, root } from "./Checkout.js"
+import { copyPackage, isPackage, isTarball } from "./earlier.js"
 import type { Group, Implementation, Role } from "./Suite.js"
 
 export const baselineName = "earlier Synod"
 
-const checkout = process.env["BENCH_BASELINE"] ?? ""
+const source = process.env["BENCH_BASELINE"] ?? ""
 
-/** The folder of a checkout that has the package of this edition. */
-const packageIn = (checkout: string): string => resolve(checkout, isEffect4 ? "effect4/build" : ".")
+const isBuilt = (): boolean => source !== "" && isPackage(source)
 
-const other = packageIn(checkout)
+const hint = "name a tarball of Synod in BENCH_BASELINE, or another checkout after `npm run build`"
 
-const isBuilt = (): boolean => checkout !== "" && existsSync(join(other, "dist", "index.js"))
+const copy = join(root, "build", "bench-baseline")
+let isCopied = false
 
-const hint = `run \`npm run ${
-  isEffect4 ? "pack:effect4" : "build"
-}\` in another checkout, and name it in BENCH_BASELINE`
-
-/** The benchmarks import the package by its name, so a copy within the other checkout gets that version. */
+/** The benchmarks import the package by its name, so a copy of them within the other package gets that version. */
 const copiedWorker = (): string => {
-  const folder = join(other, "build", "bench-baseline")
-  rmSync(folder, { recursive: true, force: true })
-  cpSync(join(packageIn(root), "build", "bench"), folder, { recursive: true })
-  const worker = join(folder, "benchmarks", "harness", "worker.js")
-  if (!isEffect4) return worker
-  // for Effect 4, the copy is a package of its own, with a link to dist
-  rmSync(join(folder, "dist"))
-  symlinkSync(join(other, "dist"), join(folder, "dist"), "dir")
-  const manifest = JSON.parse(readFileSync(join(other, "package.json"), "utf8")) as object
-  writeFileSync(join(folder, "package.json"), JSON.stringify({ ...manifest, name: "synod" }))
-  return worker
+  if (!isCopied) {
+    copyPackage(source, copy)
+    cpSync(join(root, "build", "bench"), copy, { recursive: true })
+    isCopied = true
+  }
+  return join(copy, "benchmarks", "harness", "worker.js")
 }
 
 /** Returns the group with only its first implementation, on both versions. */
@@ -44,7 +36,8 @@ export const besideBaseline = (suite: string, group: Group, role: Role): Group =
     role,
     peer: "baseline",
     get version() {
-      return isBuilt() ? ownVersion(checkout) : ""
+      if (!isBuilt()) return ""
+      return isTarball(source) ? basename(source) : ownVersion(source)
     },
     requires: { installed: isBuilt, hint },
     command: () => [process.execPath, "--expose-gc", copiedWorker(), suite, group.name, own.name]

@@ -5,7 +5,7 @@ import { createRequire } from "node:module"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 
-/** The compiled copy for Effect 4 is in a package of the same name, which has no `run.mjs`. */
+/** The copy of an earlier version is a package of the same name, which has no `run.mjs`. */
 const isRoot = (folder: string): boolean => {
   const file = join(folder, "package.json")
   return existsSync(file) && existsSync(join(folder, "benchmarks", "run.mjs")) &&
@@ -30,13 +30,8 @@ export const versionOf = (name: string): string => {
   return (JSON.parse(readFileSync(file, "utf8")) as { readonly version: string }).version
 }
 
-const effectVersion = versionOf("effect")
-
-/** Whether these benchmarks were compiled for Effect 4. */
-export const isEffect4 = !effectVersion.startsWith("3.")
-
-/** The script of the command `synod`, in the edition that is measured. */
-export const synodCommand = join(root, isEffect4 ? "effect4/build" : "", "dist/cli/main.js")
+/** The script of the command `synod`. */
+export const synodCommand = join(root, "dist/cli/main.js")
 
 /**
  * The version of this package, with the commit if the checkout is a git repository. Commits of only results and pages

@@ -12,8 +12,6 @@ export interface Names {
   readonly against: ReadonlyArray<string>
   /** Runs only groups whose names contain one of these texts. If empty, all run. */
   readonly cases: ReadonlyArray<string>
-  /** Whether the benchmarks were compiled for Effect 4. Outside of the overview, their peers need Effect 3. */
-  readonly effect4?: boolean
 }
 
 /** A name on the command line is unknown, or does not fit the others. */
@@ -78,16 +76,11 @@ export const choose = (options: Names, isListing = false): ReadonlyArray<Selecte
     (options.against.length === 0 || group.implementations.some(({ peer }) => isIn(options.against, peer)))
   return chosen.flatMap((suite) =>
     suite.groups.filter(wanted).map((group) => {
-      const implementations = group.implementations.filter((one) =>
-        options.effect4 === true ? runsOnEffect4(one) : isListing || isChosen(one, options.against)
-      )
+      const implementations = group.implementations.filter((one) => isListing || isChosen(one, options.against))
       return { suite, group: { ...group, implementations } }
     })
   )
 }
-
-const runsOnEffect4 = ({ peer, role }: Implementation): boolean =>
-  role === "ours" || role === "floor" || (role === "peer" && peer === "baseline")
 
 const isIn = (names: ReadonlyArray<string>, name: string | undefined): boolean =>
   name !== undefined && names.includes(name)

@@ -2,7 +2,6 @@
  * The types of benchmarks. A suite consists of groups. A group has several implementations of one workload, which run
  * in turns.
  */
-import type { Machine } from "./Machine.js"
 
 /** The result of one round of an implementation. It is valid only if `checksum` is the expected one. */
 export interface Round {
@@ -102,7 +101,5 @@ export interface Suite {
   readonly usesDisk: boolean
   /** Runs only when the command names it. */
   readonly isOnRequest?: boolean
-  /** The versions of its workers, if they differ from those of the command. */
-  readonly machine?: () => Pick<Machine, "effect">
   readonly groups: ReadonlyArray<Group>
 }

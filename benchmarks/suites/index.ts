@@ -7,7 +7,6 @@ import { cluster } from "./cluster/index.js"
 import { commit } from "./commit/index.js"
 import { detector } from "./detector/index.js"
 import { durable } from "./durable/index.js"
-import { editions } from "./editions/index.js"
 import { gateway } from "./gateway/index.js"
 import { graph } from "./graph/index.js"
 import { lock } from "./lock/index.js"
@@ -42,6 +41,5 @@ export const suites: ReadonlyArray<Suite> = [
   checker,
   runtime,
   scaling,
-  editions,
   baseline
 ]

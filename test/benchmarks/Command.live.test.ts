@@ -48,10 +48,6 @@ const misuses = [
 ]
 
 describe("synod bench", () => {
-  it("refuses a suite that does not run on Effect 4, before it builds that edition", async () => {
-    assert.include(refusal(await synod(["bench", "lock", "--effect4"])), "--effect4 takes pages")
-  })
-
   it.each(
     [
       ...isSoak ? misuses.map(({ args, expected }) => [args, expected] as const) : [],
@@ -79,7 +75,7 @@ describe("synod bench", () => {
     const pingPong = cases.find((one) => one.case === "ping-pong")
     assert.include(pingPong, { suite: "actor", isOnRequest: false })
     assert.includeMembers(pingPong.peers, ["xstate", "erlang"])
-    assert.isTrue(cases.some(({ isOnRequest, suite }) => isOnRequest && suite !== "editions"))
+    assert.isTrue(cases.some(({ isOnRequest }) => isOnRequest))
   })
 
   it("lists only the chosen cases", async () => {

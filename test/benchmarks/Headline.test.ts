@@ -57,7 +57,7 @@ describe("the table", () => {
   const rows = (...runs: ReadonlyArray<Run>) => speedTable([row], runs).split("\n").slice(2, 4)
   const put = run("put", [line(0.5, "a"), line(2, "b")])
 
-  it("marks the ratio of a peer that only the other edition has measured", () => {
+  it("marks the ratio of a peer that was measured only on another version of Effect", () => {
     const onEffect4 = { machine: { ...put.machine, effect: "4" } }
     const runs = [run("put", [line(2, "b")]), run("put", [line(3, "a")], onEffect4)]
     const table = speedTable([{ ...row, cases: [{ group: "put" }] }], runs).split("\n")

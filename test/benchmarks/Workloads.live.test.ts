@@ -4,8 +4,8 @@ import * as NodeNet from "node:net"
 import { kept, renewed } from "../../benchmarks/suites/actor/state.js"
 import type { Toolkit } from "../../benchmarks/suites/actor/Toolkit.js"
 import {
-  mailboxEffectful,
-  mailboxPlain,
+  batchesEffectful,
+  batchesPlain,
   queueEffectful,
   queueGenerators,
   queuePlain
@@ -34,8 +34,8 @@ const toolkits: { readonly [name: string]: () => Promise<Toolkit<never, never>> 
   "Effect Queue": async () => queuePlain() as never,
   "Effect Queue, effectful": async () => queueEffectful() as never,
   "Effect Queue, Effect.gen": async () => queueGenerators() as never,
-  "Effect Mailbox": async () => mailboxPlain() as never,
-  "Effect Mailbox, effectful": async () => mailboxEffectful() as never,
+  "Effect Queue, takeAll": async () => batchesPlain() as never,
+  "Effect Queue, takeAll, effectful": async () => batchesEffectful() as never,
   xstate: async () => xstate() as never,
   nact: async () => nact() as never
 }

@@ -7,7 +7,7 @@ import { constant, each, keysOf, linear, timed, timedEach, until } from "../row.
 
 const local = { through: "in memory", layer: ActorSystem.layerLocal() }
 // a node is ready only if it has an actor
-const tcp = onCluster(Layer.scopedDiscard(ActorSystem.spawn(Counter)), "raft", "TCP")
+const tcp = onCluster(Layer.effectDiscard(ActorSystem.spawn(Counter)), "raft", "TCP")
 const counters = Receptionist.key("counters", Counter)
 const news = Topic.make("news", [Add])
 
@@ -34,7 +34,7 @@ const spawnRemote = Effect.gen(function*() {
 const talking = (place, size, spawn) => [
   linear("tells", place, 4 * size, function*(size) {
     const ref = yield* spawn
-    assert.equal(yield* timed(size, Effect.zipRight(tellAll(ref, keysOf(size)), drained(ref))), size)
+    assert.equal(yield* timed(size, Effect.andThen(tellAll(ref, keysOf(size)), drained(ref))), size)
   }),
   linear("asks", place, size, function*(size) {
     const ref = yield* spawn
@@ -53,7 +53,7 @@ export const rows = [
   linear("timers of one actor", local, 3_000, function*(size) {
     const ref = yield* ActorSystem.spawn(Counter)
     const setAll = each(keysOf(size), (key) => ActorRef.tell(ref, new Remind({ key })), 1)
-    yield* timed(size, Effect.zipRight(setAll, until(Effect.map(drained(ref), (count) => count === size))))
+    yield* timed(size, Effect.andThen(setAll, until(Effect.map(drained(ref), (count) => count === size))))
   }),
   constant("asks beside idle actors", local, 2_000, function*(size) {
     const [ref] = yield* spawnMany(size)
@@ -67,7 +67,7 @@ export const rows = [
     const [, other] = yield* Members
     const registerAll = each(yield* spawnMany(size), (ref) => Receptionist.register(counters, ref), 1)
     const isKnown = Effect.map(Receptionist.find(counters), (refs) => refs.length === size)
-    yield* timed(size, Effect.zipRight(registerAll, Effect.provide(until(isKnown), other)))
+    yield* timed(size, Effect.andThen(registerAll, Effect.provide(until(isKnown), other)))
   }),
   linear("subscribers of a topic, with 20 messages each", local, 500, function*(size) {
     const refs = yield* spawnMany(size)
@@ -79,7 +79,7 @@ export const rows = [
     const [ref, ...others] = yield* spawnMany(size + 1)
     yield* Topic.subscribe(news, ref)
     yield* each(others, (other, i) => Topic.subscribe(Topic.make(`idle ${i}`, [Add]), other), 1)
-    assert.equal(yield* timed(10_000, Effect.zipRight(publishAll(keysOf(10_000)), drained(ref))), 10_000)
+    assert.equal(yield* timed(10_000, Effect.andThen(publishAll(keysOf(10_000)), drained(ref))), 10_000)
   }),
   constant("messages through a pool that hashes, by its routees", local, 50, function*(size) {
     const pool = yield* Router.pool(Counter, { size, strategy: { hash: ({ key = "" }) => key } })
@@ -91,12 +91,12 @@ export const rows = [
       const refs = yield* spawnMany(size)
       yield* each(refs, (ref) => Receptionist.register(counters, ref), 1)
       const group = yield* Router.group(counters, { strategy })
-      assert.equal(yield* timed(20_000, Effect.zipRight(tellAll(group, keysOf(20_000)), totalOf(refs))), 20_000)
+      assert.equal(yield* timed(20_000, Effect.andThen(tellAll(group, keysOf(20_000)), totalOf(refs))), 20_000)
     })
   ),
   linear("a stream into an actor", local, 10_000, function*(size) {
     const ref = yield* ActorSystem.spawn(Counter)
     const messages = Stream.map(Stream.fromIterable(keysOf(size)), (key) => new Add({ key }))
-    assert.equal(yield* timed(size, Effect.zipRight(Stream.run(messages, ActorRef.sink(ref)), drained(ref))), size)
+    assert.equal(yield* timed(size, Effect.andThen(Stream.run(messages, ActorRef.sink(ref)), drained(ref))), size)
   })
 ]

@@ -1,16 +1,16 @@
-import { SqlClient } from "@effect/sql"
 import { PgClient } from "@effect/sql-pg"
 import { Context, Effect, Layer, Option, Redacted } from "effect"
+import { SqlClient } from "effect/sql"
 import assert from "node:assert/strict"
 import { TransactionalStore, TwoPhaseCommit } from "synod"
 import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import { newName, onCluster, onDisk, onPostgres, postgresUrl } from "../places.mjs"
 import { constant, keysOf, linear, timed, timedEach } from "../row.mjs"
 
-class Participants extends Context.Tag("Participants")() {}
+class Participants extends Context.Service()("Participants") {}
 
 const coordinating = (layerOf, make) =>
-  Layer.unwrapScoped(Effect.map(
+  Layer.unwrap(Effect.map(
     Effect.forEach(["east", "west"], make),
     (participants) => Layer.merge(layerOf({ participants }), Layer.succeed(Participants, participants))
   ))

@@ -12,7 +12,7 @@ const detector = onCluster(Layer.merge(FailureDetector.layerAdaptive(), KeyValue
 const startLeading = (count) =>
   Effect.gen(function*() {
     let leading = 0
-    const lead = LeaderElection.whileLeading(() => Effect.zipRight(Effect.sync(() => leading++), Effect.never))
+    const lead = LeaderElection.whileLeading(() => Effect.andThen(Effect.sync(() => leading++), Effect.never))
     yield* Effect.replicateEffect(Effect.forkScoped(lead), count)
     yield* until(() => leading === count)
   })
@@ -35,7 +35,7 @@ export const rows = [
     "watchers of the detector",
     detector,
     (size) =>
-      Effect.zipRight(
+      Effect.andThen(
         each(keysOf(size), () => Effect.forkScoped(Stream.runDrain(FailureDetector.changes))),
         Effect.sleep(50)
       )

@@ -56,21 +56,21 @@ const rowsAt = (place) => [
     assert.equal(new Set(yield* timedEach(keysOf(size), (key) => ask("one", new Add(), { key }))).size, size)
   }),
   linear("sends to one actor", place, 200, function*(size) {
-    yield* timed(size, Effect.zipRight(inSteps(Send, Array(size).fill("other")), hasBalance("other", size)))
+    yield* timed(size, Effect.andThen(inSteps(Send, Array(size).fill("other")), hasBalance("other", size)))
   }),
   linear("jobs of one actor", place, 150, function*(size) {
-    yield* timed(size, Effect.zipRight(inSteps(Run, keysOf(size)), hasBalance("one", size)))
+    yield* timed(size, Effect.andThen(inSteps(Run, keysOf(size)), hasBalance("one", size)))
   }),
   linear("reminders of one actor", place, 150, function*(size) {
-    yield* timed(size, Effect.zipRight(inSteps(Remind, keysOf(size), { millis: 1 }), hasBalance("one", size)))
+    yield* timed(size, Effect.andThen(inSteps(Remind, keysOf(size), { millis: 1 }), hasBalance("one", size)))
   }),
   linear("events, published and read", place, 1_000, function*(size) {
     const events = Stream.take(DurableActor.events(yield* DurableActor.ref(Account, "one"), { after: 0 }), size)
-    assert.equal(yield* timed(size, Effect.zipRight(inSteps(Publish, keysOf(size)), Stream.runCount(events))), size)
+    assert.equal(yield* timed(size, Effect.andThen(inSteps(Publish, keysOf(size)), Stream.runCount(events))), size)
   }),
   linear("rows of a collection, stored and taken from its front", place, 150, function*(size) {
     const keys = keysOf(size)
-    yield* timed(size, Effect.zipRight(inSteps(Store, keys), each(keys, () => ask("one", new TakeFirst()))))
+    yield* timed(size, Effect.andThen(inSteps(Store, keys), each(keys, () => ask("one", new TakeFirst()))))
     assert.equal(yield* ask("one", new Size()), 0)
   }),
   constant("queries of an index beside other entries", place, 150, function*(size) {
@@ -89,7 +89,7 @@ export const rows = [
   transactions(onCluster(actors, "pbft"), 5),
   linear("sends of one step to new actors", disk, 100, function*(size) {
     const keys = keysOf(size)
-    yield* timed(size, Effect.zipRight(execute("one", new Send({ keys })), each(keys, (id) => hasBalance(id, 1))))
+    yield* timed(size, Effect.andThen(execute("one", new Send({ keys })), each(keys, (id) => hasBalance(id, 1))))
   }),
   linear("writes and ranges in one step", disk, 500, function*(size) {
     yield* timed(size, execute("one", new StoreAndRead({ keys: keysOf(size) })))

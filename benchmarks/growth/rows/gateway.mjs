@@ -26,7 +26,7 @@ const serve = Effect.gen(function*() {
   return `http://127.0.0.1:${server.address().port}`
 })
 
-const gateway = Layer.provide(Layer.scoped(Endpoint, serve), ActorNode.layer([Account]))
+const gateway = Layer.provide(Layer.effect(Endpoint, serve), ActorNode.layer([Account]))
 const socket = onDisk(gateway, "ActorClient")
 const connect = Effect.flatMap(Endpoint, (url) => ActorClient.make({ url, timeout: "1 minute" }))
 
@@ -57,7 +57,7 @@ export const rows = [
     const publish = (keys) => client.tell(Accounts, "one", new Publish({ keys }))
     yield* timed(
       size,
-      Effect.zipRight(each(Arrays.chunksOf(keysOf(size), 20), publish, 1), until(() => received() === size))
+      Effect.andThen(each(Arrays.chunksOf(keysOf(size), 20), publish, 1), until(() => received() === size))
     )
   }),
   linear("sockets that each get 20 events", socket, 15, function*(size) {

@@ -3,10 +3,10 @@ import { ClusterNode, Codec, GossipProtocol } from "synod"
 import { onCluster } from "../places.mjs"
 import { each, keysOf, linear, timed, until } from "../row.mjs"
 
-class Gossip extends Context.Tag("Gossip")() {}
+class Gossip extends Context.Service()("Gossip") {}
 
 const Message = Schema.Struct({
-  counts: Schema.optional(Schema.ReadonlyMap({ key: Schema.String, value: Schema.Int })),
+  counts: Schema.optional(Schema.ReadonlyMap(Schema.String, Schema.Int)),
   items: Schema.Array(Schema.Struct({ of: Schema.String, from: Schema.Int, items: Schema.Array(Schema.String) }))
 })
 
@@ -25,7 +25,7 @@ export const rows = [
     delivered = 0
     yield* timed(
       size,
-      Effect.zipRight(each(keysOf(size), (key) => node.request(key)), until(() => delivered === 3 * size))
+      Effect.andThen(each(keysOf(size), (key) => node.request(key)), until(() => delivered === 3 * size))
     )
   })
 ]

@@ -18,7 +18,7 @@ const putOverHttp = (key) => request(`/kv/${key}`, { method: "PUT", body: value 
 const putsAndGets = (place, size, service = KeyValue.KeyValue) =>
   linear("puts, each with a get", place, size, function*(size) {
     const store = yield* service
-    const found = yield* timedEach(keysOf(size), (key) => Effect.zipRight(store.put(key, value), store.get(key)))
+    const found = yield* timedEach(keysOf(size), (key) => Effect.andThen(store.put(key, value), store.get(key)))
     assert.ok(found.every(Option.contains(value)))
   })
 
@@ -44,7 +44,7 @@ const watchAll = (store, prefixes, count) =>
   Effect.gen(function*() {
     const { revision } = yield* store.list("none")
     const watch = (prefix) => Stream.runCount(Stream.take(store.watch({ prefix, from: revision + 1 }), count))
-    return yield* Effect.zipLeft(
+    return yield* Effect.tap(
       Effect.forEach(prefixes, (prefix) => Effect.forkScoped(watch(prefix))),
       Effect.sleep(50)
     )
@@ -56,11 +56,11 @@ const stateRows = (place) => [
   linear("a listing in pages of 100", place, 2_000, function*(size) {
     const store = yield* KeyValue.KeyValue
     yield* fill(store, keysOf(size))
-    const pages = Stream.paginateEffect(
+    const pages = Stream.paginate(
       {},
       (position) =>
         Effect.map(store.list("key-", { limit: 100, ...position }), ({ entries, more, revision }) => [
-          entries.length,
+          [entries.length],
           more ? Option.some({ revision, after: entries.at(-1).key }) : Option.none()
         ])
     )
@@ -69,7 +69,7 @@ const stateRows = (place) => [
   constant("a put and a first page of 10, by stored keys", place, 2_000, function*(size) {
     const store = yield* KeyValue.KeyValue
     yield* fill(store, keysOf(size))
-    const putAndList = (key) => Effect.zipRight(store.put(key, value), store.list("key-", { limit: 10 }))
+    const putAndList = (key) => Effect.andThen(store.put(key, value), store.list("key-", { limit: 10 }))
     const pages = yield* timedEach(keysOf(100, "key-new"), putAndList, 1)
     assert.ok(pages.every(({ entries }) => entries.length === 10))
   }),
@@ -92,7 +92,7 @@ export const rows = [
   linear("puts, each with a get", http, 100, function*(size) {
     const found = yield* timedEach(
       keysOf(size),
-      (key) => Effect.zipRight(putOverHttp(key), requestJson(`/kv/${key}`)),
+      (key) => Effect.andThen(putOverHttp(key), requestJson(`/kv/${key}`)),
       16
     )
     assert.ok(found.every((entry) => entry.value === value))
@@ -105,12 +105,12 @@ export const rows = [
     const store = yield* KeyValue.KeyValue
     const keys = keysOf(size)
     const watchers = yield* watchAll(store, keys, 1)
-    yield* timed(size, Effect.zipRight(each(keys, (key) => store.put(key, value)), Effect.all(watchers)))
+    yield* timed(size, Effect.andThen(each(keys, (key) => store.put(key, value)), Effect.all(watchers)))
   }),
   linear("changes for one watcher", atServer("synod/client"), 500, function*(size) {
     const store = yield* Client.Client
     const [watcher] = yield* watchAll(store, ["key-"], size)
-    assert.equal(yield* timed(size, Effect.zipRight(fill(store, keysOf(size)), watcher)), size)
+    assert.equal(yield* timed(size, Effect.andThen(fill(store, keysOf(size)), watcher)), size)
   }),
   linear("leases that are granted and run out", inMemory, 200, function*(size) {
     const store = yield* KeyValue.KeyValue

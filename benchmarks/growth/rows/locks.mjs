@@ -1,9 +1,9 @@
-import { Effect, Layer, Option, Stream } from "effect"
+import { Effect, Latch, Layer, Option, Stream } from "effect"
 import assert from "node:assert/strict"
 import { DistributedLock, KeyValue, MutualExclusion } from "synod"
 import { Client } from "synod/client"
 import { atServer, onCluster, onDisk, onPostgres } from "../places.mjs"
-import { constant, each, keysOf, linear, timed, timedEach, value } from "../row.mjs"
+import { closingTogether, constant, each, keysOf, linear, timed, timedEach, value } from "../row.mjs"
 
 const locks = DistributedLock.layer()
 const oneNode = onDisk(locks)
@@ -24,7 +24,7 @@ const waiters = (place, size, lock = tokenOf) =>
 
 const locksBeside = (things, size, setUp) =>
   constant(`locks beside ${things}`, oneNode, size, function*(size) {
-    yield* Effect.parallelFinalizers(each(keysOf(size, "idle"), setUp, size))
+    yield* closingTogether(each(keysOf(size, "idle"), setUp, size))
     yield* Effect.sleep(50)
     assert.equal(new Set(yield* timedEach(keysOf(150), () => tokenOf("one"), 1)).size, 150)
   })
@@ -42,7 +42,7 @@ export const rows = [
     () => MutualExclusion.withLock(Effect.succeed)
   ),
   linear("readers of one lock", { through: "in memory", layer: DistributedLock.layerMemory }, 1_500, function*(size) {
-    const allHold = yield* Effect.makeLatch()
+    const allHold = yield* Latch.make()
     let readers = 0
     const read = DistributedLock.withLock("one", { mode: "shared" })(() =>
       ++readers === size ? allHold.open : allHold.await

@@ -1,5 +1,5 @@
-import { SqlClient } from "@effect/sql"
 import { Effect, Layer, Redacted, Schedule, Schema } from "effect"
+import { SqlClient } from "effect/sql"
 import assert from "node:assert/strict"
 import { ActorNode, Task } from "synod"
 import * as PostgresClient from "synod/durable/PostgresClient"
@@ -45,7 +45,7 @@ const addDelayed = (keys) => Task.addAll(Mail, itemsOf(keys, (key) => ({ key, af
 const attempted = (count, addAll) =>
   Effect.suspend(() => {
     attempts = 0
-    return Effect.zipRight(addAll, until(() => attempts === count))
+    return Effect.andThen(addAll, until(() => attempts === count))
   })
 
 const running = (name, place, size, addAll) =>
@@ -82,7 +82,7 @@ export const rows = [
     "tasks that wait for a retry",
     disk,
     150,
-    (size) => Effect.zipRight(attempted(size, Task.addAll(Mail, itemsOf(keysOf(size, "failing")))), Effect.sleep(100))
+    (size) => Effect.andThen(attempted(size, Task.addAll(Mail, itemsOf(keysOf(size, "failing")))), Effect.sleep(100))
   ),
   linear("delayed tasks, described and cancelled", disk, 150, function*(size) {
     const keys = keysOf(size)

@@ -1,5 +1,5 @@
-import { Activity, DurableClock, DurableDeferred, DurableQueue, Workflow } from "@effect/workflow"
 import { Effect, Layer, Schema } from "effect"
+import { Activity, DurableClock, DurableDeferred, DurableQueue, Workflow } from "effect/workflow"
 import assert from "node:assert/strict"
 import { ActorNode } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
@@ -9,8 +9,8 @@ import { constant, each, keysOf, linear, timed, timedEach, until } from "../row.
 
 const payload = { id: Schema.String, body: Schema.String, count: Schema.Int }
 const definition = { payload, idempotencyKey: ({ id }) => id, success: Schema.Int }
-const Job = Workflow.make({ name: "Job", ...definition })
-const Limited = Workflow.make({ name: "Limited", ...definition })
+const Job = Workflow.make("Job", definition)
+const Limited = Workflow.make("Limited", definition)
 const Items = DurableQueue.make({ name: "Items", ...definition })
 
 const one = Effect.succeed(1)
@@ -30,7 +30,7 @@ const bodies = {
   "concurrent sleeps": { step: (name) => sleep(name, "20 millis"), concurrency: "unbounded" },
   signals: { step: (name) => DurableDeferred.await(signalOf(name)) },
   queue: { step: (name, id) => DurableQueue.process(Items, { id, body: name, count: 1 }) },
-  "long sleep": { step: (name) => Effect.zipRight(Effect.sync(() => sleepers++), sleep(name, "1 day")) }
+  "long sleep": { step: (name) => Effect.andThen(Effect.sync(() => sleepers++), sleep(name, "1 day")) }
 }
 
 const run = ({ body, count, id }) => {
@@ -84,7 +84,7 @@ export const rows = [
       return DurableDeferred.succeed(signalOf(name), { token, value: 1 })
     }
     assert.equal(
-      yield* timed(size, Effect.zipRight(each(keysOf(size), signal, 1), execute("one", "signals", size))),
+      yield* timed(size, Effect.andThen(each(keysOf(size), signal, 1), execute("one", "signals", size))),
       size
     )
   }),

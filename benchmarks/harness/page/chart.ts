@@ -1,7 +1,7 @@
 /** The chart of the README: a bar for each brief row and other system, on a logarithmic axis. */
 import type { Run } from "../Results.js"
 import { advantageOf, foundIn, isLoss, span, twoDigits } from "./cells.js"
-import { editionsOf } from "./origins.js"
+import { effectMajorsOf } from "./origins.js"
 import { absent, eachCase, type Row } from "./speed.js"
 
 const width = 840
@@ -21,8 +21,8 @@ rect.win { fill: #0969da } .loss { fill: #bc4c00; font-weight: 700 }
 }`
 
 const titleOf = (runs: ReadonlyArray<Run>): string => {
-  const editions = editionsOf(runs)
-  return `How many times as fast Synod is${editions.length === 0 ? "" : ` on Effect ${editions.join(" and ")}`}`
+  const majors = effectMajorsOf(runs)
+  return `How many times as fast Synod is${majors.length === 0 ? "" : ` on Effect ${majors.join(" and ")}`}`
 }
 
 const text = (x: number, y: number, content: string, kind = "", anchor = "start"): string =>

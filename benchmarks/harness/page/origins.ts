@@ -5,7 +5,7 @@ import { distinct, span } from "./cells.js"
 export const hardwareOf = ({ cores, cpu }: Run["machine"]): string => `${cores} cores of ${cpu}`
 
 /** Returns the major versions of Effect on which these runs were measured. */
-export const editionsOf = (runs: ReadonlyArray<Run>): ReadonlyArray<string> =>
+export const effectMajorsOf = (runs: ReadonlyArray<Run>): ReadonlyArray<string> =>
   distinct(runs.flatMap(({ machine }) => machine.effect?.split(".")[0] ?? [])).toSorted()
 
 /** Returns the hardware of most of these runs. */

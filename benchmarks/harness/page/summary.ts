@@ -1,7 +1,7 @@
 /** The figures of the README, from the rows of the overview. */
 import type { Run } from "../Results.js"
 import { distinct, foundIn, span } from "./cells.js"
-import { editionsOf, hardwareOf } from "./origins.js"
+import { effectMajorsOf, hardwareOf } from "./origins.js"
 import { eachCase, type Row } from "./speed.js"
 
 const rough = (rate: number): string => Number(rate.toPrecision(2)).toLocaleString("en")
@@ -17,6 +17,6 @@ export const summaryOf = (rows: ReadonlyArray<Row>, runs: ReadonlyArray<Run>): s
   if (told.length === 0) return "Not measured."
   const sources = told.flatMap(({ found }) => found.map(({ run }) => run))
   const hardware = distinct(sources.map(({ machine }) => hardwareOf(machine))).join(" or ")
-  const conditions = `These speeds were measured on Effect ${editionsOf(sources).join(" and ")}, on ${hardware}.`
+  const conditions = `These speeds were measured on Effect ${effectMajorsOf(sources).join(" and ")}, on ${hardware}.`
   return [conditions, ...told.map(({ text }) => text)].join(" ")
 }

@@ -2,17 +2,14 @@
  * Asks from one fiber, one after another (nact: from one async function), and tells from a fiber. Each of the n
  * requests adds its number.
  */
-import * as Machine from "@effect/experimental/Machine"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
-import * as Scope from "effect/Scope"
 import { dispatch, query, type Ref, spawn, start } from "nact"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as Mailbox from "synod/actor/Mailbox"
-import * as OldSchema from "../../../test/old/Schema.js"
 import type { Started } from "../../harness/Suite.js"
 import { fold } from "./state.js"
 import { system } from "./toolkits/synod.js"
@@ -58,33 +55,13 @@ export const queueDeferred = async (): Promise<Started> => {
       state = next(state, n)
       return Deferred.succeed(answer, state)
     })
-  Effect.runFork(Effect.forever(Effect.flatMap(Queue.take(queue), handle)))
+  Effect.runFork(Effect.forever(Effect.flatMap(Queue.take(queue), handle), { disableYield: true }))
   return inFiber((n) =>
     Effect.flatMap(
       Deferred.make<number>(),
       (answer) => Effect.andThen(Queue.offer(queue, { n, answer }), Deferred.await(answer))
     )
   )
-}
-
-export const machine = async (): Promise<Started> => {
-  // declared here, because Effect 4 also loads this module and has no TaggedRequest
-  class MachineAdd extends OldSchema.TaggedRequest<MachineAdd>()("Add", {
-    payload: { n: Schema.Int },
-    success: Schema.Int,
-    failure: Schema.Never
-  }) {}
-  const actor = await Effect.runPromise(
-    Machine.boot(Machine.make(Effect.succeed(
-      Machine.procedures.make(0).pipe(
-        Machine.procedures.add<MachineAdd>()("Add", ({ request, state }) => {
-          const sum = next(state, request.n)
-          return Effect.succeed([sum, sum] as const)
-        })
-      )
-    ))).pipe(Effect.provideService(Scope.Scope, Effect.runSync(Scope.make())))
-  )
-  return inFiber((n) => actor.send(new MachineAdd({ n })))
 }
 
 interface NactRequest {
@@ -138,7 +115,7 @@ export const queueTell = async (): Promise<Started> => {
     state = next(state, message)
     return Effect.void
   }
-  Effect.runFork(Effect.forever(Effect.flatMap(Queue.take(queue), handle)))
+  Effect.runFork(Effect.forever(Effect.flatMap(Queue.take(queue), handle), { disableYield: true }))
   return {
     run: (n) =>
       Effect.gen(function*() {

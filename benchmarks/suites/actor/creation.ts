@@ -4,7 +4,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import type * as EffectMailbox from "effect/Mailbox"
 import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import { dispatch, spawn, start, stop } from "nact"
@@ -76,7 +75,7 @@ export const fiber = async (): Promise<Started> =>
       for (let i = from; i < to; i++) {
         const queue = yield* Queue.unbounded<number>()
         fibers.push(yield* Effect.forkDetach(Effect.map(Queue.take(queue), add)))
-        queue.unsafeOffer(i)
+        Queue.offerUnsafe(queue, i)
       }
       for (const one of fibers) yield* Fiber.join(one)
     }).pipe(Effect.runPromise)
@@ -196,31 +195,11 @@ export const weighQueue = async (): Promise<Started> =>
     await turns()
     return {
       tellEach: async () => {
-        queues.forEach((queue, i) => queue.unsafeOffer(i))
+        queues.forEach((queue, i) => Queue.offerUnsafe(queue, i))
         await Effect.runPromise(Fiber.joinAll(fibers))
       }
     }
   })
-
-export const weighMailbox = async (): Promise<Started> => {
-  const { make } = await import("effect/Mailbox") // Effect 4 also loads this module, and has no Mailbox
-  return weigh(async (n) => {
-    const mailboxes: Array<EffectMailbox.Mailbox<number>> = []
-    const fibers: Array<Fiber.Fiber<void>> = []
-    for (let i = 0; i < n; i++) {
-      const mailbox = Effect.runSync(make<number>())
-      mailboxes.push(mailbox)
-      fibers.push(Effect.runFork(Effect.map(Effect.orDie(mailbox.take), add)))
-    }
-    await turns()
-    return {
-      tellEach: async () => {
-        mailboxes.forEach((mailbox, i) => mailbox.unsafeOffer(i))
-        await Effect.runPromise(Fiber.joinAll(fibers))
-      }
-    }
-  })
-}
 
 export const weighXstate = async (): Promise<Started> =>
   weigh(async (n) => {

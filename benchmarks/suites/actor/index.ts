@@ -29,12 +29,12 @@ const toolkit = {
   synod: () => import("./toolkits/synod.js").then((all) => all.plain()),
   raw: () => import("./toolkits/raw.js").then((all) => all.raw()),
   queue: () => import("./toolkits/effect.js").then((all) => all.queuePlain()),
-  mailbox: () => import("./toolkits/mailbox.js").then((all) => all.mailboxPlain()),
+  batches: () => import("./toolkits/effect.js").then((all) => all.batchesPlain()),
   xstate: () => import("./toolkits/xstate.js").then((all) => all.xstate()),
   nact: () => import("./toolkits/nact.js").then((all) => all.nact()),
   synodEffectful: () => import("./toolkits/synod.js").then((all) => all.effectful()),
   queueEffectful: () => import("./toolkits/effect.js").then((all) => all.queueEffectful()),
-  mailboxEffectful: () => import("./toolkits/mailbox.js").then((all) => all.mailboxEffectful()),
+  batchesEffectful: () => import("./toolkits/effect.js").then((all) => all.batchesEffectful()),
   synodGenerators: () => import("./toolkits/synod.js").then((all) => all.generators()),
   synodMethods: () => import("./toolkits/synod.js").then((all) => all.methods()),
   queueGenerators: () => import("./toolkits/effect.js").then((all) => all.queueGenerators())
@@ -59,7 +59,7 @@ const plain = (workload: Workload, erlangName: string, part: number): ReadonlyAr
   row("raw loop", "floor", undefined, process.version, started(workload, toolkit.raw, renewed)),
   row("raw loop, state kept", "floor", undefined, process.version, started(workload, toolkit.raw, kept)),
   row("Effect Queue loop", "peer", "queue", effect, started(workload, toolkit.queue, renewed), 0.1 * part),
-  row("Effect Mailbox loop", "peer", "mailbox", effect, started(workload, toolkit.mailbox, renewed), 0.1 * part),
+  row("Effect Queue, takeAll", "peer", "queue", effect, started(workload, toolkit.batches, renewed), 0.1 * part),
   row("xstate", "peer", "xstate", versionOf("xstate"), started(workload, toolkit.xstate, renewed), 0.5 * part),
   row("nact", "peer", "nact", versionOf("nact"), started(workload, toolkit.nact, renewed), 0.05 * part),
   erlang(erlangName)
@@ -68,7 +68,7 @@ const plain = (workload: Workload, erlangName: string, part: number): ReadonlyAr
 const effectful = (workload: Workload, erlangName: string): ReadonlyArray<Implementation> => [
   row("effectful handlers", "ours", undefined, effect, started(workload, toolkit.synodEffectful, renewed)),
   row("Effect Queue loop", "peer", "queue", effect, started(workload, toolkit.queueEffectful, renewed), 0.1),
-  row("Effect Mailbox loop", "peer", "mailbox", effect, started(workload, toolkit.mailboxEffectful, renewed), 0.1),
+  row("Effect Queue, takeAll", "peer", "queue", effect, started(workload, toolkit.batchesEffectful, renewed), 0.1),
   erlang(erlangName)
 ]
 
@@ -257,8 +257,6 @@ const threads: Group = {
   ]
 }
 
-const experimental = versionOf("@effect/experimental")
-
 export const actor: Suite = {
   name: "actor",
   about: "messages between actors in memory",
@@ -276,12 +274,11 @@ export const actor: Suite = {
       implementations: [
         row("ActorRef.ask", "ours", undefined, effect, ask((all) => all.synod)),
         row("Effect Queue + Deferred", "peer", "queue", effect, ask((all) => all.queueDeferred)),
-        row("Machine.send", "peer", "machine", experimental, ask((all) => all.machine), 0.2),
         row(
-          "Entity of @effect/cluster",
+          "Entity of Effect Cluster",
           "peer",
           "entity",
-          versionOf("@effect/cluster"),
+          effect,
           () => import("./entity.js").then(({ entity }) => entity()),
           0.05
         ),
@@ -299,8 +296,7 @@ export const actor: Suite = {
       settings: { mailbox: 1_024 },
       implementations: [
         row("ActorRef.tell", "ours", undefined, effect, ask((all) => all.synodTell)),
-        row("Effect Queue.offer", "peer", "queue", effect, ask((all) => all.queueTell)),
-        row("Machine.send", "peer", "machine", experimental, ask((all) => all.machine), 0.05)
+        row("Effect Queue.offer", "peer", "queue", effect, ask((all) => all.queueTell))
       ]
     },
     ...remoteGroups,
@@ -333,7 +329,6 @@ export const actor: Suite = {
       implementations: [
         row("actor", "ours", undefined, effect, creation((all) => all.weighSynod)),
         row("fiber with a Queue", "peer", "queue", effect, creation((all) => all.weighQueue)),
-        row("fiber with a Mailbox", "peer", "mailbox", effect, creation((all) => all.weighMailbox)),
         row("xstate", "peer", "xstate", versionOf("xstate"), creation((all) => all.weighXstate)),
         erlang("memory")
       ]

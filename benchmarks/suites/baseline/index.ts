@@ -1,10 +1,15 @@
-/** Cases of durable actors on this version and on an earlier one, which take turns. */
+/** Cases of other suites on this version and on an earlier one, which take turns. */
 import { baselineName, besideBaseline } from "../../harness/Baseline.js"
 import { named } from "../../harness/Published.js"
 import type { Group, Suite } from "../../harness/Suite.js"
+import { actor } from "../actor/index.js"
 import { durable } from "../durable/index.js"
+import { lock } from "../lock/index.js"
+import { replicated } from "../replicated/index.js"
 
-const caseOf = (name: string): Group => named(durable.groups, name, "the suite durable")
+const cases = [actor, durable, replicated, lock].flatMap(({ groups }) => groups)
+
+const caseOf = (name: string): Group => named(cases, name, "the list of cases")
 
 const inTurns = (name: string, turns: number, operationsOfTurn: number): Group => ({
   ...caseOf(name),
@@ -13,6 +18,11 @@ const inTurns = (name: string, turns: number, operationsOfTurn: number): Group =
 })
 
 const usual: ReadonlyArray<Group> = [
+  inTurns("ask from a fiber", 4, 150_000),
+  inTurns("effectful ring", 4, 1_000_000),
+  inTurns("16 names, 16 callers", 3, 2_000),
+  caseOf("put, 256 in flight"),
+  inTurns("tasks by call in PostgreSQL", 2, 640),
   inTurns("queue items in PostgreSQL", 2, 640),
   inTurns("queue items with ids in PostgreSQL", 2, 640),
   inTurns("workflows in PostgreSQL", 3, 3_200),
@@ -35,7 +45,7 @@ const onRequest: ReadonlyArray<Group> = [
 
 export const baseline: Suite = {
   name: "baseline",
-  about: "durable actors beside the version of Synod that BENCH_BASELINE names",
+  about: "actors, locks, puts and durable actors beside the version of Synod that BENCH_BASELINE names",
   usesDisk: true,
   isOnRequest: true,
   groups: [...usual, ...onRequest.map((group) => ({ ...group, isOnRequest: true }))]

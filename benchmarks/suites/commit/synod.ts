@@ -5,7 +5,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import * as Runtime from "effect/Runtime"
 import { rmSync } from "node:fs"
 import * as Network from "synod/network/Network"
 import * as TransactionalStore from "synod/services/TransactionalStore"
@@ -25,7 +24,7 @@ const round = (n: number, inFlight: number) =>
     ]
     const options = { node: "bench", nodes: ["bench"], participants: [left, right] }
     const commit = Context.get(yield* Layer.build(TwoPhaseCommit.layer(options)), TwoPhaseCommit.TwoPhaseCommit)
-    const fork = Runtime.runCallback(yield* Effect.context<never>())
+    const fork = Effect.runCallbackWith(yield* Effect.context<never>())
     const measured = yield* Effect.promise(() =>
       closedLoop(n, inFlight, (i, done) => {
         const add = [{ _tag: "Add", key: keyOf(i), amount: 1 } as const]

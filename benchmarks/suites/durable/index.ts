@@ -108,11 +108,11 @@ const processorTime: Group = {
       start: async () => (await embedded()).awake(100)
     },
     {
-      name: "persisted Entity of @effect/cluster over Raft",
+      name: "persisted Entity of Effect Cluster over Raft",
       role: "peer",
       peer: "entity",
       share: 0.025,
-      version: versionOf("@effect/cluster"),
+      version: versionOf("effect"),
       start: async () => (await import("./entity.js")).entity(100)
     }
   ]

@@ -13,18 +13,20 @@ import * as Network from "synod/network/Network"
 import { DistributedLock } from "synod/services/DistributedLock"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
-import * as OldEffect from "../../../test/old/Effect.js"
 import { temporaryFolder } from "../../harness/Machine.js"
 import type { Started } from "../../harness/Suite.js"
 import { callers } from "./Client.js"
 
 type WithLock = (body: Effect.Effect<void>) => Effect.Effect<void, unknown>
 
+/** A microtask. `Effect.yieldNow` would take a turn of the event loop, which costs more than a hand-over. */
+const pause = Effect.promise(() => Promise.resolve())
+
 /** The others come to wait while one is inside. */
 const fibers = (withLock: WithLock) => async (n: number) => {
   let done = 0
-  const section = withLock(Effect.andThen(Effect.yieldNow, Effect.sync(() => void done++)))
-  const fiber = OldEffect.repeatN(section, Math.floor(n / callers) - 1)
+  const section = withLock(Effect.andThen(pause, Effect.sync(() => void done++)))
+  const fiber = Effect.replicateEffect(Effect.andThen(section, pause), Math.floor(n / callers), { discard: true })
   await Effect.runPromise(Effect.all(Array.from({ length: callers }, () => fiber), {
     concurrency: "unbounded",
     discard: true

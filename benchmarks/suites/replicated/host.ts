@@ -62,9 +62,9 @@ export const host = <I, E>(
     Effect.map(Consensus, (consensus) => ({
       ...consensus,
       replicate: (machine) =>
-        Effect.tap(consensus.replicate(machine), ({ status }) => {
+        Effect.tap(consensus.replicate(machine), ({ status }) => Effect.sync(() => {
           leader = Effect.map(status, (one) => one.leader)
-        })
+        }))
     }))
   ).pipe(Layer.provide(algorithm))
   const live = service.pipe(

@@ -11,7 +11,6 @@ import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import { Deterministic } from "synod/lab"
-import * as OldExit from "../../../test/old/Exit.js"
 import type { Round } from "../../harness/Suite.js"
 
 class Join extends Actor.Message("Join", { others: Schema.Array(Schema.Any) }) {}
@@ -103,16 +102,14 @@ export const simulated = (carrier: Carrier) => async () => {
     run: async (n: number): Promise<Round> => {
       const options = { seed: ++seed, maxTurns: Number.POSITIVE_INFINITY, strategy: "random" } as const
       const { exit } = await Effect.runPromise(Deterministic.run(program(n, carrier), options))
-      return OldExit.getOrElse(exit, (cause) => {
-        throw new Error(String(cause))
-      })
+      if (exit._tag === "Failure") throw new Error(String(exit.cause))
+      return exit.value
     }
   }
 }
 
 /** Effect's own clock for tests, moved as far as the shortest way of a message each time. */
 export const testClock = async () => {
-  const TestContext = await import("effect/TestContext") // Effect 4 also loads this module, and has no TestContext
   return {
     run: (n: number): Promise<Round> =>
       Effect.runPromise(
@@ -120,7 +117,7 @@ export const testClock = async () => {
           const fiber = yield* Effect.forkChild(program(n, "fiber"))
           for (let i = 0; i < (beatsOf(n) + 2) * 10; i++) yield* TestClock.adjust(Duration.millis(everyMillis / 10))
           return yield* Fiber.join(fiber)
-        }).pipe(Effect.provide(TestContext.TestContext))
+        }).pipe(Effect.provide(TestClock.layer()))
       )
   }
 }

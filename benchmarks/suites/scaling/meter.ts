@@ -18,15 +18,15 @@ export const makeMeter = () => {
     Storage.Storage,
     Effect.map(Storage.Storage, (inner): Storage.StorageService => ({
       ...inner,
-      open: (options) => Effect.tap(inner.open(options), (journal) => journals.push(journal))
+      open: (options) => Effect.tap(inner.open(options), (journal) => Effect.sync(() => journals.push(journal)))
     }))
   )
 
   const store = Layer.effect(
     ActorStore.ActorStore,
-    Effect.map(ActorStore.ActorStore, (inner): ActorStore.ActorStore["Type"] => ({
+    Effect.map(ActorStore.ActorStore, (inner): ActorStore.ActorStore["Service"] => ({
       ...inner,
-      commit: (batches) => Effect.tap(inner.commit(batches), () => commits++)
+      commit: (batches) => Effect.tap(inner.commit(batches), Effect.sync(() => commits++))
     }))
   )
 

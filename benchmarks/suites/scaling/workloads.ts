@@ -6,7 +6,6 @@ import * as Layer from "effect/Layer"
 import { ActorStore, DurableActors, KeyValue, Raft } from "synod"
 import { Deterministic } from "synod/lab"
 import * as Nodes from "synod/lab/testing/Nodes"
-import * as OldExit from "../../../test/old/Exit.js"
 import type { Round } from "../../harness/Suite.js"
 import { add, Counter } from "../durable/counter.js"
 import { type Counts, makeMeter, type Meter } from "./meter.js"
@@ -119,7 +118,6 @@ const program = (shape: Shape, n: number) =>
 export const count = async (shape: Shape, n: number): Promise<Round> => {
   const options = { seed: 1, maxTurns: Number.POSITIVE_INFINITY, strategy: "random" } as const
   const { exit } = await Effect.runPromise(Deterministic.run(Effect.scoped(program(shape, n)), options))
-  return OldExit.getOrElse(exit, (cause) => {
-    throw new Error(Cause.pretty(cause))
-  })
+  if (exit._tag === "Failure") throw new Error(Cause.pretty(exit.cause))
+  return exit.value
 }

@@ -25,7 +25,10 @@ export const connectEtcd = async (fairness?: Fairness): Promise<Client> => {
   const { clientPorts, stop } = await startMembers()
   const engine = EtcdLog.layer({ endpoints: clientPorts.map((port) => `http://127.0.0.1:${port}`) })
   // the members have just started
-  return connect(Layer.retry(engine, Schedule.max([Schedule.spaced(100), Schedule.recurs(100)])), stop, fairness)
+  const retried = Layer.effectContext(
+    Effect.retry(Layer.build(Layer.fresh(engine)), { schedule: Schedule.spaced(100), times: 100 })
+  )
+  return connect(retried, stop, fairness)
 }
 
 export const connectPostgres = async (fairness?: Fairness): Promise<Client> => {

@@ -26,7 +26,10 @@ export const connectOverEtcd = async (): Promise<Client> => {
   const { clientPorts, stop } = await startMembers()
   const engine = EtcdLog.layer({ endpoints: clientPorts.map((port) => `http://127.0.0.1:${port}`) })
   // the members have just started
-  return connectOver(Layer.retry(engine, Schedule.max([Schedule.spaced(100), Schedule.recurs(100)])), stop)
+  const retried = Layer.effectContext(
+    Effect.retry(Layer.build(Layer.fresh(engine)), { schedule: Schedule.spaced(100), times: 100 })
+  )
+  return connectOver(retried, stop)
 }
 
 const connectOver = async (

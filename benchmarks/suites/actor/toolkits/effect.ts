@@ -2,6 +2,7 @@
  * Actors of bare Effect: a fiber that takes from a Queue forever, and handles what it took.
  */
 import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
 import {
   type Handlers,
   loopTellAll,
@@ -12,7 +13,6 @@ import {
   type Toolkit
 } from "../Toolkit.js"
 import { generatorSteps, type Provide, withMeter } from "./generators.js"
-import { forever, offerNow, Queue } from "./plainQueue.js"
 
 type Steps<Told> = Pick<Toolkit<unknown, Told>, "after" | "step">
 
@@ -23,7 +23,7 @@ export const effectSteps: Steps<Effect.Effect<unknown>> = {
 }
 
 /** One handler call for one message: a value, or an Effect of it. */
-export const handle = <S>(
+const handle = <S>(
   initial: S,
   handlers: Handlers<S>,
   isEffectful: boolean
@@ -42,13 +42,13 @@ const queueSpawn =
   (isEffectful: boolean, provide: Provide = (start) => start) =>
   async <S>(initial: S, handlers: Handlers<S>): Promise<Queue.Queue<Message>> => {
     const queue = Effect.runSync(Queue.unbounded<Message>())
-    Effect.runFork(provide(forever(Effect.flatMap(Queue.take(queue), handle(initial, handlers, isEffectful)))))
+    Effect.runFork(provide(Effect.forever(Effect.flatMap(Queue.take(queue), handle(initial, handlers, isEffectful)))))
     return queue
   }
 
 /** Plain handlers, told synchronously. */
 export const queuePlain = (): Toolkit<Queue.Queue<Message>> => {
-  const tell = (queue: Queue.Queue<Message>, message: Message): unknown => offerNow(queue, message)
+  const tell = (queue: Queue.Queue<Message>, message: Message): unknown => Queue.offerUnsafe(queue, message)
   return {
     ...plainSteps,
     message: plainMessages,
@@ -65,11 +65,28 @@ export const queueEffectful = (): Toolkit<Queue.Queue<Message>, Effect.Effect<un
   spawn: queueSpawn(true),
   tell: (queue, message) => Queue.offer(queue, message),
   tellAll: (queue, messages) => Queue.offerAll(queue, messages),
-  inject: (queue, message) => void offerNow(queue, message)
+  inject: (queue, message) => void Queue.offerUnsafe(queue, message)
 })
 
 export const queueGenerators = (): Toolkit<Queue.Queue<Message>, Effect.Effect<unknown>> => ({
   ...queueEffectful(),
   ...generatorSteps,
   spawn: queueSpawn(true, withMeter)
+})
+
+/** Takes all that is there at once: the faster idiom of a Queue. */
+const batchSpawn =
+  (isEffectful: boolean) => async <S>(initial: S, handlers: Handlers<S>): Promise<Queue.Queue<Message>> => {
+    const queue = Effect.runSync(Queue.unbounded<Message>())
+    const handleOne = handle(initial, handlers, isEffectful)
+    const handleAll = (messages: ReadonlyArray<Message>) => Effect.forEach(messages, handleOne, { discard: true })
+    Effect.runFork(Effect.forever(Effect.flatMap(Queue.takeAll(queue), handleAll)))
+    return queue
+  }
+
+export const batchesPlain = (): Toolkit<Queue.Queue<Message>> => ({ ...queuePlain(), spawn: batchSpawn(false) })
+
+export const batchesEffectful = (): Toolkit<Queue.Queue<Message>, Effect.Effect<unknown>> => ({
+  ...queueEffectful(),
+  spawn: batchSpawn(true)
 })

@@ -18,7 +18,7 @@ export const start = async (store: Store, hasIds: boolean): Promise<Started> => 
   const queue = await host.runPromise(PersistedQueue.make({ name: "items", schema: Schema.Int }))
   const { handle, runOn } = offering(hasIds)
   // `take` returns when it has settled its item
-  const worker = Effect.forever(Effect.map(queue.take((item) => Effect.succeed(item)), handle))
+  const worker = Effect.forever(Effect.map(queue.take((item) => Effect.succeed(item)), handle), { disableYield: true })
   const stopping = new AbortController()
   const workers = host.runPromise(
     Effect.all(Array.from({ length: shape.workers }, () => worker), { concurrency: "unbounded" }),

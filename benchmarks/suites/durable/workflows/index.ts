@@ -1,5 +1,5 @@
 /** Workflows of small activities on several engines. `--case workflows` selects all of these cases. */
-import { isEffect4, versionOf } from "../../../harness/Checkout.js"
+import { versionOf } from "../../../harness/Checkout.js"
 import type { Group, Implementation } from "../../../harness/Suite.js"
 import * as Postgres from "../../commit/postgres.js"
 import { hint, isInstalled, peerVersion } from "../peers.js"
@@ -23,8 +23,7 @@ const cluster: Implementation = {
   role: "peer",
   peer: "cluster",
   share: 0.2,
-  // from version 4 on, it is a part of Effect
-  version: versionOf(isEffect4 ? "effect" : "@effect/cluster"),
+  version: versionOf("effect"),
   requires: Postgres.requires,
   start: async () => (await import("./cluster.js")).start()
 }
