@@ -7,9 +7,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { edition } from "synod/network/codec/tree/Schemas"
-import * as Command from "../../cli/support.js"
-import { buildFirst, refusal, run } from "../../cli/support.js"
+import { buildFirst, built, call, refusal, run } from "../../cli/support.js"
 import { childFlags } from "../../flags.js"
 import { packages } from "../../repository.js"
 
@@ -22,10 +20,7 @@ mkdirSync(join(folder, "node_modules"))
 symlinkSync(root, join(folder, "node_modules", "synod"))
 symlinkSync(join(packages, "effect"), join(folder, "node_modules", "effect"))
 
-// on Effect 4 the command is that of the built edition, and it cannot run in this process
-const built = edition === 3 ? Command.built : join(root, "dist", "cli", "main.js")
 const synod = (args: ReadonlyArray<string>) => run(process.execPath, [...childFlags, built, ...args])
-const call = edition === 3 ? Command.call : synod
 
 const file = (name: string, text: string): string => {
   writeFileSync(join(folder, name), text)
@@ -93,8 +88,8 @@ describe("synod check for actors", () => {
     assert.include(refusal(await call(["explore", visits])), "is for `synod check`")
     assert.include(refusal(await call(["check", file("bare.ts", "export default { actors: [] }")])), "ActorCheck.make")
     const test = file("test.ts", `export { ActorCheck } from "synod/testing"`)
-    // vitest 5, which Effect 4 needs, also loads outside of a test run, so the file only lacks a check
-    assert.include(refusal(await synod(["check", test])), edition === 3 ? "from synod/lab" : "but no model")
+    // vitest also loads outside of a test run, so the file only lacks a check
+    assert.include(refusal(await synod(["check", test])), "but no model")
   })
 
   it("names a handler that does not return", async () => {

@@ -1,4 +1,4 @@
-/** A check tells the user's reads of time and chance from those that Effect makes for itself, in both editions. */
+/** A check tells the user's reads of time and chance from those that Effect makes for itself. */
 // oxlint-disable no-restricted-properties, house/no-wall-clock -- the check must notice these reads
 import { assert, describe } from "@effect/vitest"
 import { Clock, DateTime, Effect, Hash, Random, Schedule, Schema } from "effect"

@@ -4,7 +4,6 @@ import { describe, it } from "@effect/vitest"
 import { Cron, Effect, Queue, Schedule, Schema, Semaphore, Stream } from "effect"
 import { Actor, DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"
-import * as OldSchedule from "../../old/Schedule.js"
 import { inSoak, isSoak } from "../../scale.js"
 import { check, type Code, ends, get, gives, go, is, next, pair, put, tell, Toy, work } from "./toys.js"
 
@@ -80,7 +79,7 @@ describe("errors", () => {
     }
   }
   pair("that differ in a private field", "violated: no dead letters", (hasBug) => {
-    const passing = OldSchedule.recurWhile((error: unknown) => (error as HttpError).status >= 500)
+    const passing = Schedule.while(Schedule.forever, ({ input }) => (input as HttpError).status >= 500)
     return check({
       Go,
       Work: () =>

@@ -8,7 +8,6 @@ import { Session } from "node:inspector"
 import { describe, expect, it, vi } from "vitest"
 import { Actor, DurableActor, type DurableActors } from "../../../src/durable.js"
 import * as ActorCheck from "../../../src/lab/applications/ActorCheck.js"
-import * as OldSchema from "../../old/Schema.js"
 import { isSoak, sized } from "../../scale.js"
 
 class Go extends Actor.Request("Go", { success: Schema.Void }) {}
@@ -87,7 +86,7 @@ const variants = [
 
 /** A pattern stands for `unknown` with such a reason. One that names a read of the clock stands for a sampled `holds`. */
 const cases = (title: string, all: Record<string, readonly ["holds" | "violated" | RegExp, Options]>) =>
-  describe(title, { concurrent: false, sequential: true }, () => {
+  describe(title, { concurrent: false }, () => {
     it.each(Object.entries(all).filter(([name]) => isSoak || !variants.includes(name)))(
       "%s",
       async (_, [expected, options]) => {
@@ -178,7 +177,7 @@ const table = ActorCheck.table<unknown>("table")
 const decides = /does more with the time than store it/
 const isLate = () => Number(Date.now() > Date.UTC(2040, 0))
 const times = {
-  date: OldSchema.DateFromSelf,
+  date: Schema.Date,
   utc: Schema.DateTimeUtcFromMillis,
   iso: Schema.String,
   seconds: Schema.Int
@@ -416,7 +415,7 @@ cases("what it follows", {
   ]
 })
 
-describe("a check", { concurrent: false, sequential: true }, () => {
+describe("a check", { concurrent: false }, () => {
   it("finds actors that ask each other", async () => {
     expect((await run(doing(({ id }) => go(id === "a" ? "b" : "a")))).text).toMatch(/violated: no deadlocks/)
   })

@@ -147,7 +147,7 @@ describe("promises", () => {
     return gives(check(code, { allow: ["dead letters"], maxFaults: 0 }), "holds")
   })
 
-  it("async code gets the very error of its stub, or no verdict", async () => {
+  it("async code gets the very error of its stub", async () => {
     const error = new Error("timeout")
     const using = (run) =>
       check(
@@ -158,7 +158,7 @@ describe("promises", () => {
         { maxFaults: 0, always: is("a", "", "false") }
       )
     await gives(using(ActorCheck.toPromise), "violated")
-    expect((await Effect.runPromise(ActorCheck.run(using(Effect.runPromise)))).verdict).not.toBe("holds")
+    await gives(using(Effect.runPromise), "violated")
   })
 
   it("an async stub goes on after its timeout", async () => {

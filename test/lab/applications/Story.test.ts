@@ -1,9 +1,8 @@
 /** The story of a counterexample says what repeats, what is late, and who waits for whom. */
 import { expect, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Schedule } from "effect"
 import { ActorCheck } from "synod/lab"
 import { checkAsPromise } from "../../../src/lab/applications/internal/check.js"
-import * as OldSchedule from "../../old/Schedule.js"
 import { check, get, gives, go, is, next, put, tell, work } from "./toys.js"
 
 const mails = ActorCheck.table<number>("mails")
@@ -92,7 +91,7 @@ it("tells two errors of a job with one text apart", () =>
             (status) => status === 200 ? Effect.void : Effect.fail(Object.assign(new Error("failed"), { status }))
           ),
         job: {
-          retry: OldSchedule.recurWhile((error: unknown) => Object(error).status >= 500)
+          retry: Schedule.while(Schedule.forever, ({ input }) => Object(input).status >= 500)
         }
       },
       { maxFaults: 0 }

@@ -62,7 +62,7 @@ const simulate = (application: ActorCheck.Options, trouble: Trouble, seed: numbe
     /** Starts an effect outside of the nodes, so that it outlasts its caller. */
     const detach = (effect) => {
       unfinished++
-      return Queue.offer(requests, Effect.tap(Effect.orDie(effect), () => void unfinished--))
+      return Queue.offer(requests, Effect.tap(Effect.orDie(effect), Effect.sync(() => unfinished--)))
     }
     yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(requests), Effect.forkChild)))
     const lasting = (millis, begin, end) => Effect.andThen(begin, Effect.delay(end, millis))

@@ -78,7 +78,7 @@ describe("exhaustive search over guarded actions", () => {
 })
 
 describe("the tables of the checker", () => {
-  it("law: states leave the frontier unchanged and in order, with small and large components", () => {
+  it("law: states leave the frontier unchanged and in order, with small and large components", async () => {
     const component = FastCheck.oneof(
       FastCheck.integer({ min: -1, max: 9 }),
       FastCheck.constantFrom(0xfffd, 0xfffe, 0xffff, 0x10000, 0x7fffffff)
@@ -92,7 +92,7 @@ describe("the tables of the checker", () => {
       ),
       leaves: FastCheck.boolean()
     })
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(state, { maxLength: 200, size: "max" }), (states) => {
         const frontier = new Frontier()
         const entry = new Entry()
@@ -116,10 +116,10 @@ describe("the tables of the checker", () => {
     )
   })
 
-  it("PairTable and Grid agree with a Map, dense and sparse", () => {
+  it("PairTable and Grid agree with a Map, dense and sparse", async () => {
     let most = 0
     for (const [width, height] of [[2_000, 2_000], [3, 2_000], [2_000, 3], [20, 20]] as const) {
-      FastCheck.assert(
+      await FastCheck.assert(
         FastCheck.property(
           FastCheck.array(FastCheck.tuple(FastCheck.nat(height), FastCheck.nat(width)), {
             maxLength: 2_000,
@@ -149,9 +149,9 @@ describe("the tables of the checker", () => {
     expect(most).toBeGreaterThan(500)
   })
 
-  it("StateTable agrees with a Map, including the fingerprint 0", () => {
+  it("StateTable agrees with a Map, including the fingerprint 0", async () => {
     const word = FastCheck.oneof(FastCheck.constantFrom(0, -1, 1), FastCheck.integer())
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(
         FastCheck.array(FastCheck.tuple(word, word), { maxLength: 8_000, size: "max" }),
         (fingerprints) => {

@@ -110,9 +110,9 @@ describe("law: a limit never changes a verdict", () => {
     fairness: FastCheck.constant(undefined)
   })
 
-  it("on random graphs, a verdict of an incomplete search is also that of the complete one, in either order", () => {
+  it("on random graphs, a verdict of an incomplete search is also that of the complete one, in either order", async () => {
     const seen = new Map<string, number>()
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(
         anyGraph,
         FastCheck.nat(63),

@@ -111,9 +111,9 @@ const claims = ({ p, q }: Example): ReadonlyArray<Property<Place>> => [
 ]
 
 describe("liveness agrees with a search over all sets of places", () => {
-  it("for several properties at once, in one run or several, breadth and depth first, within a boundary", () => {
+  it("for several properties at once, in one run or several, breadth and depth first, within a boundary", async () => {
     const seen = { holds: 0, violated: 0, unknown: 0 }
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(anyExample, FastCheck.constantFrom("breadth" as const, "depth" as const), (example, order) => {
         const { beyond } = example
         const properties = claims(example)
@@ -168,10 +168,10 @@ describe("liveness agrees with a search over all sets of places", () => {
 })
 
 describe("memory for liveness", () => {
-  it("columns return what was set, in any order, and use as few bytes as the numbers need", () => {
+  it("columns return what was set, in any order, and use as few bytes as the numbers need", async () => {
     const places = FastCheck.oneof(FastCheck.nat(300), FastCheck.nat(70_000))
     const numbers = FastCheck.oneof(FastCheck.nat(255), FastCheck.nat(65_535), FastCheck.nat(2 ** 31 - 1))
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(FastCheck.tuple(places, numbers), { maxLength: 40 }), (sets) => {
         const narrow = new Narrow()
         const wide = new Wide()

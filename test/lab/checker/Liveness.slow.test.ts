@@ -225,9 +225,9 @@ const acyclic = ({ edges, initial }: Graph, holds: (place: Place) => boolean): "
   return "nothing"
 }
 
-it("the algorithm of Stateright misses violations on cycles and after joins, and finds no others", () => {
+it("the algorithm of Stateright misses violations on cycles and after joins, and finds no others", async () => {
   const missed = { cycles: 0, joins: 0 }
-  FastCheck.assert(
+  await FastCheck.assert(
     FastCheck.property(anyGraph, anyPlaces, (any, p) => {
       const of = { ...any, fairness: undefined }
       const [{ loop, trace, verdict }] = check(modelOf(of, [eventually(p)])).properties as [Verdict<Place>]
@@ -241,9 +241,9 @@ it("the algorithm of Stateright misses violations on cycles and after joins, and
 })
 
 describe("liveness agrees with an enumeration of all runs", () => {
-  it("for eventually, leads-to, infinitely often and eventually always", () => {
+  it("for eventually, leads-to, infinitely often and eventually always", async () => {
     const seen = { holds: 0, violated: 0 }
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(anyGraph, anyPlaces, anyPlaces, (of, p, q) => {
         const properties: ReadonlyArray<Property<Place>> = [
           eventually(p),
@@ -260,9 +260,9 @@ describe("liveness agrees with an enumeration of all runs", () => {
     expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(sized(40, 150))
   })
 
-  it("for formulas", () => {
+  it("for formulas", async () => {
     const seen = { holds: 0, violated: 0 }
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(anyGraph, anyFormula, (of, formula) => {
         const properties: ReadonlyArray<Property<Place>> = [
           { name: "formula", kind: "ltl", formula },
@@ -277,8 +277,8 @@ describe("liveness agrees with an enumeration of all runs", () => {
     expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(sized(40, 150))
   })
 
-  it("for properties and equivalent formulas, also depth first and with exact states", () => {
-    FastCheck.assert(
+  it("for properties and equivalent formulas, also depth first and with exact states", async () => {
+    await FastCheck.assert(
       FastCheck.property(anyGraph, anyPlaces, anyPlaces, (of, p, q) => {
         const properties: ReadonlyArray<Property<Place>> = [
           eventually(p),

@@ -1,9 +1,7 @@
-import { Order, SortedSet } from "effect"
 import * as Checker from "synod/lab/checker/Checker"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import * as SystemModel from "synod/lab/model/SystemModel"
 import * as Workload from "synod/lab/model/Workload"
-import { edition } from "synod/network/codec/tree/Schemas"
 import { describe, expect, it } from "vitest"
 
 const always = (holds, more = {}) => [{ name: "claim", kind: "always", holds, ...more }]
@@ -172,12 +170,6 @@ describe("two values that a function can tell apart", () => {
     expect(apart([], Object.assign([], { [-1]: 2 }), (list) => list[-1] === 2)).toBe("violated")
     expect(apart({}, Object.defineProperty({}, "v", { value: 2 }), ({ v }) => v === 2)).toBe("violated")
     expect(apart(Uint8Array.of(97), Buffer.from("a"), (bytes) => String(bytes) === "a")).toBe("violated")
-  })
-
-  // Effect 4 has no SortedSet
-  it.runIf(edition === 3)("are refused if they are SortedSets with different orders", () => {
-    const [up, down] = [Order.Number, Order.flip(Order.Number)].map((order) => SortedSet.make(order)(1))
-    expect(() => apart(up, down, (set) => [...SortedSet.add(set, 2)][0] === 2)).toThrow("Order")
   })
 })
 

@@ -288,9 +288,9 @@ describe("the shared table of states", () => {
     return table.size > size
   }
 
-  it("law: of several workers that add a fingerprint one finds it new, and a larger table keeps all", () => {
+  it("law: of several workers that add a fingerprint one finds it new, and a larger table keeps all", async () => {
     const key = FastCheck.tuple(FastCheck.integer({ min: -3, max: 3 }), FastCheck.integer({ min: -3, max: 3 }))
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(FastCheck.tuple(key, FastCheck.nat(2)), { maxLength: 200 }), (adds) => {
         const control = Control.make()
         let shape = shapeFor(1)

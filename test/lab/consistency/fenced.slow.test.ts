@@ -40,9 +40,9 @@ const histories = FastCheck.tuple(
 ).map(([history, isRenamed]) => owned(history, isRenamed))
 
 describe("the check of fenced locks without a search agrees with the search", () => {
-  it("on small histories: same verdict, same prefix, and a valid order", () => {
+  it("on small histories: same verdict, same prefix, and a valid order", async () => {
     const seen: Array<Result["verdict"]> = []
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(histories, (history) => {
         const short = check(lock, history)
         const searched = checkWith("pure-in-every-state", lock, history, {})

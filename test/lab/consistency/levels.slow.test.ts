@@ -53,9 +53,9 @@ const isSequential = <S, I>(specification: Specification<S, I, Value>, { operati
 }
 
 describe("sequential consistency of any object", () => {
-  const laws = <S, I>({ input, outputsOf, specification }: TestedObject<S, I>) => {
+  const laws = async <S, I>({ input, outputsOf, specification }: TestedObject<S, I>) => {
     let consistent = 0
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(historyOf(input, outputsOf), (random) => {
         const result = Sequential.check(specification, random)
         expect(result.verdict).toBe(isSequential(specification, random) ? "consistent" : "inconsistent")
@@ -329,9 +329,9 @@ describe("eventual consistency", () => {
 })
 
 describe("levels without real time, on histories with real time", () => {
-  it("a violation at one of these levels also violates linearizability", () => {
+  it("a violation at one of these levels also violates linearizability", async () => {
     let refused = 0
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(historyOf(keyValueObject.input, keyValueObject.outputsOf), (random) => {
         const given = fromHistory(keyValue(), random)
         if (given instanceof Unsupported) return

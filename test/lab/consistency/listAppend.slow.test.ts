@@ -73,9 +73,9 @@ const isExplained = (transactions: ReadonlyArray<ListTransaction>, ordering: Ord
 }
 
 describe("list append", () => {
-  it("agrees with a brute force over all serial orders: without an order, in process order and in real time", () => {
+  it("agrees with a brute force over all serial orders: without an order, in process order and in real time", async () => {
     const seen = new Map<string, number>()
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(anyHistory, (transactions) => {
         for (const ordering of ["none", "process", "realtime"] as const) {
           const result = check(transactions, { ordering })

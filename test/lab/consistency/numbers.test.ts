@@ -66,9 +66,9 @@ describe("numbers in history files are compared exactly", () => {
     expect(judge("synod", "1e99999", "1e99999")).toBe("refused")
   })
 
-  it("two numbers are equal only if they are equal as bigints", () => {
+  it("two numbers are equal only if they are equal as bigints", async () => {
     const integer = FastCheck.bigInt({ min: -(2n ** 70n), max: 2n ** 70n })
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(integer, FastCheck.constantFrom(0n, 0n, 1n, -1n, 2n), (written, more) => {
         const read = written + more
         expect(judge("synod", String(written), String(read))).toBe(more === 0n ? "consistent" : "inconsistent")

@@ -10,9 +10,9 @@ import { forEachObject, registerInput, registerOutputs, type TestedObject } from
 
 const counts = (results: ReadonlyArray<Result>) => results.filter(({ verdict }) => verdict === "consistent").length
 
-const laws = <S, I>({ input, outputsOf, specification }: TestedObject<S, I>, numRuns: number) => {
+const laws = async <S, I>({ input, outputsOf, specification }: TestedObject<S, I>, numRuns: number) => {
   const results: Array<Result> = []
-  FastCheck.assert(
+  await FastCheck.assert(
     FastCheck.property(historyOf(input, outputsOf), (history) => {
       const result = check(specification, history, { slice: 3 })
       results.push(result)
@@ -36,8 +36,8 @@ describe("agrees with a brute force over all orders: verdict, witness and longes
     it(object.specification.name, () => laws(object, scaled(200, 800)))
   })
 
-  it("gives the same verdict without the commit rule", () => {
-    FastCheck.assert(
+  it("gives the same verdict without the commit rule", async () => {
+    await FastCheck.assert(
       FastCheck.property(historyOf(registerInput, registerOutputs), (history) => {
         expect(checkWith("never", casRegister(), history, {}).verdict).toBe(check(casRegister(), history).verdict)
       }),
@@ -45,8 +45,8 @@ describe("agrees with a brute force over all orders: verdict, witness and longes
     )
   })
 
-  it("the tests detect the wrong rule that commits operations which are pure in the current state only", () => {
-    const details = FastCheck.check(
+  it("the tests detect the wrong rule that commits operations which are pure in the current state only", async () => {
+    const search = FastCheck.assert(
       FastCheck.property(
         historyOf(registerInput, registerOutputs),
         (history) =>
@@ -55,7 +55,7 @@ describe("agrees with a brute force over all orders: verdict, witness and longes
       ),
       { numRuns: scaled(20_000), seed: 7 }
     )
-    expect(details.failed).toBe(true)
+    await expect(search).rejects.toMatchObject({ cause: { message: expect.stringContaining("returning false") } })
   })
 
   it("the smallest mistake of this wrong rule: a write of the current value is needed later", () => {

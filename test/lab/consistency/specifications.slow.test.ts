@@ -36,9 +36,9 @@ const walk = <S, I>(
 describe("every specification", () => {
   forEachObject((object) => {
     const { input, outputsOf, specification } = object
-    it(`${specification.name}: an operation that is pure for its output changes no state that allows it`, () => {
+    it(`${specification.name}: an operation that is pure for its output changes no state that allows it`, async () => {
       let pure = 0
-      FastCheck.assert(
+      await FastCheck.assert(
         FastCheck.property(steps(object), input, (taken, operation) => {
           for (const state of walk(specification, taken)) {
             for (const output of outputsOf(operation)) {
@@ -54,8 +54,8 @@ describe("every specification", () => {
       expect(pure).toBeGreaterThan(sized(25, 100))
     })
 
-    it(`${specification.name}: every state allows an unknown output`, () => {
-      FastCheck.assert(
+    it(`${specification.name}: every state allows an unknown output`, async () => {
+      await FastCheck.assert(
         FastCheck.property(steps(object), input, (taken, operation) => {
           for (const state of walk(specification, taken)) {
             expect(specification.step(state, operation, undefined)).toBeDefined()
@@ -65,8 +65,8 @@ describe("every specification", () => {
       )
     })
 
-    it(`${specification.name}: operations with equal keys behave alike, and so do states with equal keys`, () => {
-      FastCheck.assert(
+    it(`${specification.name}: operations with equal keys behave alike, and so do states with equal keys`, async () => {
+      await FastCheck.assert(
         FastCheck.property(steps(object), steps(object), (a, b) => {
           const all = [...a, ...b]
           for (const state of walk(specification, a)) {

@@ -68,9 +68,9 @@ const verdict = (text: string, model: Model, consistency: Consistency) => {
 }
 
 describe("transactions on registers", () => {
-  it("agree with a brute force over all orders, for strict serializability and serializability", () => {
+  it("agree with a brute force over all orders, for strict serializability and serializability", async () => {
     const counts = { consistent: 0, inconsistent: 0 }
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(anyHistory, (transactions) => {
         const text = textOf(transactions)
         const strict = isExplained(transactions, true) ? "consistent" : "inconsistent"

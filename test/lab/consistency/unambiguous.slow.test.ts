@@ -81,13 +81,13 @@ const priorityHistory = historyOf<PriorityQueueInput>(
   )
 )
 
-const agree = <S, I>(
+const agree = async <S, I>(
   specification: Specification<S, I, Value>,
   histories: FastCheck.Arbitrary<History<I, Value>>,
   numRuns: number
 ) => {
   const seen: Array<Result["verdict"]> = []
-  FastCheck.assert(
+  await FastCheck.assert(
     FastCheck.property(histories, (history) => {
       const short = check(specification, history)
       const searched = checkWith("pure-in-every-state", specification, history, {})
@@ -221,15 +221,15 @@ describe("the core of a refutation", () => {
     return true
   }
 
-  it("cannot be explained, but can be if any of its operations is weakened", () => {
+  it("cannot be explained, but can be if any of its operations is weakened", async () => {
     let refuted = 0
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(registerHistory, (history) => {
         if (isRefutedCore(keyValue(), history)) refuted++
       }),
       { numRuns: scaled(300, 1_500), seed: 11 }
     )
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(queueHistory, (history) => {
         if (isRefutedCore(queue(), history)) refuted++
       }),

@@ -220,7 +220,7 @@ describe("import: a malformed line is an error that names the line", () => {
     })
   }
 
-  it("no text makes an importer throw", () => {
+  it("no text makes an importer throw", async () => {
     const piece = FastCheck.constantFrom(
       "{",
       "}",
@@ -240,7 +240,7 @@ describe("import: a malformed line is an error that names the line", () => {
       "nil",
       "{}"
     )
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(
         FastCheck.oneof(FastCheck.string(), FastCheck.array(piece).map((all) => all.join(""))),
         (text) => {
@@ -295,15 +295,15 @@ describe("formats", () => {
     expect(checkFile(toSynod(history), { format: "synod", model: "kv" })).toMatchObject({ verdict: "consistent" })
   })
 
-  it("synod: every operation of every object is equal after export and import", () => {
+  it("synod: every operation of every object is equal after export and import", async () => {
     const recorder = makeRecorder<Input, Value>()
     let process = 0
-    forEachObject(({ input }) => {
-      for (const each of FastCheck.sample(input, { numRuns: 20, seed: 9 })) {
-        recorder.invoke(++process, each as Input)
-        recorder.ok(process, null)
-      }
-    })
+    const samples: Array<Promise<ReadonlyArray<unknown>>> = []
+    forEachObject(({ input }) => samples.push(FastCheck.sample(input, { numRuns: 20, seed: 9 })))
+    for (const each of (await Promise.all(samples)).flat()) {
+      recorder.invoke(++process, each as Input)
+      recorder.ok(process, null)
+    }
     const history = recorder.history()
     expect(new Set(history.operations.map((operation) => operation.input._tag)).size).toBe(23)
     expect(parse(toSynod(history), "synod")).toHaveProperty("history", history)

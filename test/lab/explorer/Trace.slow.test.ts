@@ -25,8 +25,8 @@ const voters = [x, y, z] as const
 const plain = FastCheck.anything({ withBigInt: true, withMap: true, withSet: true, withTypedArray: false })
 
 describe("Value", () => {
-  it("values have equal trees if and only if their canonical encodings are equal", () => {
-    FastCheck.assert(FastCheck.property(plain, plain, (one, other) => {
+  it("values have equal trees if and only if their canonical encodings are equal", async () => {
+    await FastCheck.assert(FastCheck.property(plain, plain, (one, other) => {
       const [x, y] = [Value.of(one), Value.of(other)]
       expect(encode(x) === encode(y)).toBe(encode(one) === encode(other))
     }))
@@ -44,8 +44,8 @@ describe("Value", () => {
 })
 
 describe("Difference", () => {
-  it("is empty if and only if the values are equal", () => {
-    FastCheck.assert(FastCheck.property(plain, plain, (one, other) => {
+  it("is empty if and only if the values are equal", async () => {
+    await FastCheck.assert(FastCheck.property(plain, plain, (one, other) => {
       const [x, y] = [Value.of(one), Value.of(other)]
       expect(difference(x, x, "")).toEqual([])
       expect(difference(x, y, "").length === 0).toBe(Value.text(x) === Value.text(y))

@@ -49,14 +49,14 @@ describe("the transitions of a system, as plain values and interned", () => {
     expect(states).toBeGreaterThan(sized(2_000, 10_000))
   })
 
-  it("a random walk with `enabled` and `apply` visits only states that the checker finds", () => {
+  it("a random walk with `enabled` and `apply` visits only states that the checker finds", async () => {
     const model = voting({
       candidates: [a, b],
       network: NetworkModel.unordered({ lossy: true }),
       faults: { drops: 1, crashes: 1 }
     })
     const { states } = exploreInterned(model)
-    FastCheck.assert(FastCheck.property(FastCheck.array(FastCheck.nat(), { maxLength: 20 }), (draws) => {
+    await FastCheck.assert(FastCheck.property(FastCheck.array(FastCheck.nat(), { maxLength: 20 }), (draws) => {
       let system = Transitions.initial(model)[0]!
       for (const draw of draws) {
         const events = Transitions.enabled(model, system)
@@ -67,7 +67,7 @@ describe("the transitions of a system, as plain values and interned", () => {
     }))
   })
 
-  it("an event of the checker is an event of the model, and leads to the same system", () => {
+  it("an event of the checker is an event of the model, and leads to the same system", async () => {
     const faults = { crashes: 1, restarts: 1, duplicates: 1, partitions: 1, heals: 1, timers: 2 }
     const model = voting({
       candidates: [a, b],
@@ -97,7 +97,7 @@ describe("the transitions of a system, as plain values and interned", () => {
     }
     const decoded = () => space.decode(at!.vector, at!.length)
     const kinds = new Set<string>()
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(FastCheck.nat(), { minLength: 25, maxLength: 25 }), (draws) => {
         space.begin(take(0))
         let system: System<Vote, undefined> = Transitions.initial(model)[0]!

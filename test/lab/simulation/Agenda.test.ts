@@ -18,13 +18,13 @@ const delay = FastCheck.oneof(
 )
 
 describe("the agenda", () => {
-  it("returns entries in the order of time and then of addition, like a sorted list", () => {
+  it("returns entries in the order of time and then of addition, like a sorted list", async () => {
     const command = FastCheck.oneof(
       FastCheck.record({ add: delay }),
       FastCheck.record({ add: delay }),
       FastCheck.record({ until: delay })
     )
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(command, { maxLength: 200 }), (commands) => {
         const agenda = new Agenda<Numbered>()
         let model: Array<Numbered> = []

@@ -11,7 +11,7 @@ it.each(["running", "paused"])("the nemesis leaves no process %s that has met a 
     const nemesis = yield* Effect.forkChild(
       cluster.nemesis({ duration: 1_000, interval: 50, faults: ["failing-disk"] })
     )
-    while ((yield* nemesis.poll)._tag === "None") {
+    while (nemesis.pollUnsafe() === undefined) {
       if (kinds.at(-1) === "disk" && kinds.filter((kind) => kind === "disk").length % 2 === 1) {
         yield* node.restart()
         if (status === "paused") yield* node.pause

@@ -1,22 +1,15 @@
 /** A simulation cannot wait for code to load. Only a new process with the built package shows whether it has to. */
 import process from "node:process"
-import { edition } from "synod/network/codec/tree/Schemas"
 import { expect, it } from "vitest"
 import { buildFirst, run } from "../../cli/support.js"
 
 buildFirst()
 
-const name = edition === 3 ? "synod" : "synod-effect4"
-
-const withoutLogs = edition === 3
-  ? "Logger.withMinimumLogLevel(LogLevel.None)"
-  : "Effect.provide(Logger.layer([]))"
-
 const program = `
-  import { Effect, Logger, LogLevel, Schema } from "effect"
-  import { Actor, ActorNode, DurableActor } from "${name}/durable"
-  import { Deterministic } from "${name}/lab"
-  import * as Nodes from "${name}/lab/testing/Nodes"
+  import { Effect, Logger, Schema } from "effect"
+  import { Actor, ActorNode, DurableActor } from "synod/durable"
+  import { Deterministic } from "synod/lab"
+  import * as Nodes from "synod/lab/testing/Nodes"
 
   class Add extends Actor.Request("Add", { success: Schema.Int }) {}
   const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.Int, initial: () => 0 })
@@ -28,7 +21,7 @@ const program = `
     const layer = ActorNode.layer([Counter], { algorithm: process.argv[1], peers, partitions: 2 })
     const nodes = yield* Effect.forEach(peers, (name) => cluster.start(name, layer))
     return yield* Effect.forEach(nodes, (node) => node.run(add))
-  }).pipe(${withoutLogs})
+  }).pipe(Effect.provide(Logger.layer([])))
   const counts = await Effect.runPromise(Effect.flatMap(Deterministic.run(story, { seed: 1 }), ({ exit }) => exit))
   console.log(counts.join())`
 

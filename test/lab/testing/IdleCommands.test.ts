@@ -9,7 +9,7 @@ const statusAfter = (fault: "kill" | "kill-all" | "stop", command: "pause" | "re
     const cluster = yield* Nodes.make()
     const node = yield* cluster.start("a", Layer.empty)
     const nemesis = yield* Effect.forkChild(cluster.nemesis({ duration: 500, interval: 50, faults: [fault] }))
-    while ((yield* nemesis.poll)._tag === "None") {
+    while (nemesis.pollUnsafe() === undefined) {
       // in one step, or the nemesis could restart the node in between
       yield* Effect.sync(() => {
         if (["killed", "stopped"].includes(Effect.runSync(node.status))) Effect.runSync(node[command])

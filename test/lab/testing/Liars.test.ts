@@ -18,7 +18,7 @@ const till = (name: string, onPayment: (payment: Payment) => void = () => {}) =>
   Layer.effect(
     Till,
     Effect.gen(function*() {
-      const received: Till["Type"]["received"] = []
+      const received: Till["Service"]["received"] = []
       const endpoint = yield* (yield* Network.Network).join({
         node: NodeId.make(name),
         codec: Codec.fromSchema(Payment),

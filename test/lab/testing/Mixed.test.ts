@@ -4,7 +4,6 @@ import { Deferred, Effect, Exit, Layer, Schema, type Scope } from "effect"
 import { createHash } from "node:crypto"
 import { Actor, ActorRef, ActorSystem, Codec, Network, Storage } from "synod"
 import * as NodeId from "synod/core/NodeId"
-import { edition } from "synod/network/codec/tree/Schemas"
 import { ActorTest, Deterministic, Nodes } from "synod/testing"
 import { seedsTo } from "../../scale.js"
 import { type Program, textbook } from "./textbook.js"
@@ -48,19 +47,11 @@ const join = (node: string, receive: (sentAt: number) => void = () => {}) =>
 describe("the strategy random", () => {
   // a digest of the hashes of the seeds 1 to 20, which change only with a release of Effect
   const released = {
-    3: {
-      chain: "7ef210bd1ba0b42b",
-      mirrors: "db7344ecc6309474",
-      retries: "5ab37e51cd9f67f6",
-      backup: "e54084392042306d"
-    },
-    4: {
-      chain: "cd010263a46006f7",
-      mirrors: "9068139317711aa8",
-      retries: "21b95fc800c2cd85",
-      backup: "536de5d23c526819"
-    }
-  }[edition === 3 ? 3 : 4]
+    chain: "cd010263a46006f7",
+    mirrors: "9068139317711aa8",
+    retries: "21b95fc800c2cd85",
+    backup: "536de5d23c526819"
+  }
 
   it.each(["chain", "mirrors", "retries", "backup"] as const)(
     "gives each seed of %s its released run",

@@ -173,20 +173,6 @@ describe("a process", () => {
       expect(hasContinued).toBe(false)
     })))
 
-  // Effect 4 has no such set
-  it.runIf("unsafeRoots" in Fiber)("leaves no fiber in Effect's global set after a kill", async () => {
-    const before = Fiber.unsafeRoots(undefined).length
-    await simulate(
-      Effect.flatMap(
-        Nodes.make(),
-        (cluster) =>
-          Effect.andThen(cluster.start("a", Layer.effectDiscard(Effect.forkDetach(Effect.never))), Effect.sleep(1))
-      )
-    )
-    await new Promise(setImmediate)
-    expect(Fiber.unsafeRoots(undefined).length).toBeLessThanOrEqual(before)
-  })
-
   it("has its own clock", () =>
     simulate(Effect.gen(function*() {
       const cluster = yield* Nodes.make()

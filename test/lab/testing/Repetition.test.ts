@@ -2,7 +2,6 @@
 import { Effect, Fiber, Hash } from "effect"
 import * as Deterministic from "synod/lab/testing/Deterministic"
 import { expect, it } from "vitest"
-import * as Microtask from "../../../src/fibers/Microtask.js"
 
 const twice = async <A>(program: Effect.Effect<A>) => {
   const run = () => Effect.runPromise(Effect.flatMap(Deterministic.run(program, { seed: 1 }), ({ exit }) => exit))
@@ -13,7 +12,7 @@ const fiberId = Effect.sync(() => Fiber.getCurrent()!.id)
 
 it("the fibers of each run have the same ids, and those outside go on counting", async () => {
   const before = Effect.runSync(fiberId)
-  const [first, second] = await twice(Effect.flatten(Effect.flatMap(Effect.forkChild(fiberId), Microtask.awaitFiber)))
+  const [first, second] = await twice(Effect.flatMap(Effect.forkChild(fiberId), Fiber.join))
   expect(second).toBe(first)
   expect(Effect.runSync(fiberId) - before).toBeGreaterThan(0)
   expect(Effect.runSync(fiberId) - before).toBeLessThan(100)

@@ -92,7 +92,7 @@ describe("a systematic search", () => {
   })
 
   it("finds a race that random seeds miss, and shows its deliveries", async () => {
-    // about one seed in 80 finds it, and the editions differ in which
+    // about one seed in 80 finds it
     expect(await Effect.runPromise(Deterministic.check(shop, { from: 7, seeds: 50, strategy: "random" }))).toBe(50)
     const found = await Effect.runPromise(Effect.flip(Systematic.explore(shop)))
     if (found._tag !== "FailingOrder") throw found

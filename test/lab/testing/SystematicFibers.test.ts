@@ -1,8 +1,7 @@
-import { Effect, Schema } from "effect"
+import { Deferred, Effect, Fiber, Latch, Queue, Schema, Semaphore } from "effect"
 import { Actor, ActorRef, ActorSystem } from "synod"
 import { Systematic } from "synod/testing"
 import { describe, expect, it } from "vitest"
-import * as Own from "./concurrency.js"
 
 class Add extends Actor.Message("Add", { text: Schema.String }) {}
 class Append extends Actor.Request("Append", { payload: { text: Schema.String }, success: Schema.String }) {}
@@ -43,11 +42,13 @@ const woken = (wait: Effect.Effect<unknown>, release: Effect.Effect<unknown>, { 
 const hanging = (tell: Senders["tell"]) =>
   [Effect.andThen(tell("a"), Effect.never), Effect.andThen(tell("b"), Effect.never)] as const
 
-const withChildren = (fork: typeof Own.forkAtOnce): Program => ({ tell }) =>
+const forkAtOnce = <A, E>(effect: Effect.Effect<A, E>) => Effect.forkChild(effect, { startImmediately: true })
+
+const withChildren = (fork: typeof forkAtOnce): Program => ({ tell }) =>
   Effect.gen(function*() {
     const children = [yield* fork(tell("a")), yield* fork(tell("b"))]
     yield* tell("c")
-    yield* Effect.forEach(children, Own.join)
+    yield* Effect.forEach(children, Fiber.join)
   })
 
 const programs: ReadonlyArray<readonly [name: string, lines: string, orders: number, program: Program]> = [
@@ -64,72 +65,73 @@ const programs: ReadonlyArray<readonly [name: string, lines: string, orders: num
   ],
   ["a race", "ab ba", 2, ({ tell }) => Effect.race(Effect.delay(Effect.void, 1), Effect.race(...hanging(tell)))],
   ["timeouts", permutations, 6, ({ ask }) => together(...names.map((name) => Effect.timeout(ask(name), "1 hour")))],
-  ["children and their parent", permutations, 6, withChildren(Own.fork)],
-  ["children that start at once, and their parent", permutations, 6, withChildren(Own.forkAtOnce)],
+  ["children and their parent", permutations, 6, withChildren(Effect.forkChild)],
+  ["children that start at once, and their parent", permutations, 6, withChildren(forkAtOnce)],
   ["fibers that a Deferred wakes", permutations, 6, (senders) =>
     Effect.flatMap(
-      Own.makeDeferred<void>(),
-      (gate) => woken(Own.awaitDeferred(gate), Own.succeed(gate, undefined), senders)
+      Deferred.make<void>(),
+      (gate) => woken(Deferred.await(gate), Deferred.succeed(gate, undefined), senders)
     )],
   [
     "a fiber that a Deferred wakes, and the one that wakes it",
     "ab ba",
     2,
     ({ tell }) =>
-      Effect.flatMap(Own.makeDeferred<void>(), (gate) =>
+      Effect.flatMap(Deferred.make<void>(), (gate) =>
         together(
-          Effect.andThen(Own.awaitDeferred(gate), tell("a")),
-          Effect.delay(Effect.andThen(Own.succeed(gate, undefined), tell("b")), 1)
+          Effect.andThen(Deferred.await(gate), tell("a")),
+          Effect.delay(Effect.andThen(Deferred.succeed(gate, undefined), tell("b")), 1)
         ))
   ],
   [
     "fibers that a latch wakes",
     permutations,
     6,
-    (senders) => Effect.flatMap(Own.makeLatch(), (latch) => woken(latch.await, latch.open, senders))
+    (senders) => Effect.flatMap(Latch.make(), (latch) => woken(latch.await, latch.open, senders))
   ],
   ["fibers that a queue wakes", permutations, 6, (senders) =>
     Effect.flatMap(
-      Own.makeQueue<number>(),
-      (queue) => woken(Own.take(queue), Own.offerAll(queue, [1, 2, 3]), senders)
+      Queue.unbounded<number>(),
+      (queue) => woken(Queue.take(queue), Queue.offerAll(queue, [1, 2, 3]), senders)
     )],
   ["fibers that a semaphore wakes", permutations, 6, (senders) =>
     Effect.flatMap(
-      Own.makeSemaphore(0),
+      Semaphore.make(0),
       (semaphore) => woken(semaphore.take(1), semaphore.release(3), senders)
     )],
   ["fibers that take turns with one permit", permutations, 6, ({ ask }) =>
     Effect.flatMap(
-      Own.makeSemaphore(1),
+      Semaphore.make(1),
       (semaphore) => together(...names.map((name) => semaphore.withPermits(1)(ask(name))))
     )],
   ["fibers that sleep with the only permit", permutations, 6, ({ ask }) =>
     Effect.flatMap(
-      Own.makeSemaphore(1),
+      Semaphore.make(1),
       (semaphore) => together(...names.map((name) => semaphore.withPermits(1)(Effect.delay(ask(name), 1))))
     )],
   ["workers that take what they send from a queue", permutations, 6, ({ ask }) =>
     Effect.gen(function*() {
-      const queue = yield* Own.makeQueue<string>()
-      yield* Own.offerAll(queue, names)
-      yield* together(...names.map(() => Effect.flatMap(Own.take(queue), ask)))
+      const queue = yield* Queue.unbounded<string>()
+      yield* Queue.offerAll(queue, names)
+      yield* together(...names.map(() => Effect.flatMap(Queue.take(queue), ask)))
     })],
   [
     "a fiber that completes a Deferred, and one that awaits it later",
     "ab ba",
     2,
     ({ ask }) =>
-      Effect.flatMap(Own.makeDeferred<void>(), (gate) =>
+      Effect.flatMap(Deferred.make<void>(), (gate) =>
         together(
-          Effect.andThen(Own.succeed(gate, undefined), ask("b")),
-          Effect.andThen(Own.awaitDeferred(gate), ask("a"))
+          Effect.andThen(Deferred.succeed(gate, undefined), ask("b")),
+          Effect.andThen(Deferred.await(gate), ask("a"))
         ))
   ],
   [
     "fibers that wait for a third",
     permutations,
     6,
-    (senders) => Effect.flatMap(Own.fork(Effect.sleep(1)), (third) => woken(Own.join(third), Effect.void, senders))
+    (senders) =>
+      Effect.flatMap(Effect.forkChild(Effect.sleep(1)), (third) => woken(Fiber.join(third), Effect.void, senders))
   ],
   ["fibers that timers wake", permutations, 6, (senders) => woken(Effect.sleep(1), Effect.void, senders)],
   [
@@ -169,11 +171,11 @@ describe("a systematic search", () => {
     await expect(foreign).rejects.toThrow(/^unknown: .*Effect.runPromise/)
   })
 
-  it.runIf(Own.startsAtOnce)("lets a child that starts at once run before its parent", async () => {
+  it("lets a child that starts at once run before its parent", async () => {
     const coverage = await search(({ tell }) =>
       Effect.gen(function*() {
         let hasStarted = false
-        yield* Own.forkAtOnce(Effect.sync(() => hasStarted = true))
+        yield* forkAtOnce(Effect.sync(() => hasStarted = true))
         expect(hasStarted).toBe(true)
         yield* together(tell("a"), tell("b"))
       })
