@@ -10,6 +10,7 @@ import process from "node:process"
 import { ClusterNode, Pbft } from "synod"
 import { Client } from "synod/client"
 import { root } from "../../scripts/package/manifest.mjs"
+import * as Processes from "../../scripts/support/processes.mjs"
 import { closingTogether, countServer, timedChild, until } from "./row.mjs"
 
 const secret = randomBytes(32).toString("hex")

@@ -258,7 +258,7 @@ export const bugs = [
   {
     name: "campaign-ends-at-a-refusal",
     file: "src/services/consensus/internal/shared-log/leadership.ts",
-    at: "«Effect.zipRight(report, Durations.sleep(pauseMillis))»",
+    at: "«Effect.andThen(report, Durations.sleep(pauseMillis))»",
     bug: "Effect.never",
     needs: ["shared-log", "log refusal"]
   },
@@ -386,7 +386,7 @@ export const bugs = [
     name: "json-is-not-measured",
     file: "src/server/http/refusals.ts",
     at: "«parseJson(body)»",
-    bug: "Either.try({ try: () => JSON.parse(body), catch: String })",
+    bug: "Result.try({ try: () => JSON.parse(body), catch: String })",
     needs: ["http", "wrong requests"]
   },
   {
@@ -1083,7 +1083,7 @@ export const bugs = [
   {
     name: "stale-read-of-the-work",
     file: "src/durable/inbox/internal/work.ts",
-    at: "Effect.zipRight(«Effect.suspend(() => store.coordinate([], []))», read)",
+    at: "Effect.andThen(«Effect.suspend(() => store.coordinate([], []))», read)",
     bug: "Effect.void",
     scenario: "inbox",
     law: "work changes the tables once"
