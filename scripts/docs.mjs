@@ -17,7 +17,7 @@ import {
   writeManual,
   writeSamples
 } from "./samples.mjs"
-import { linked, temporaryFolder } from "./support/applications.mjs"
+import { distOf, linked, temporaryFolder } from "./support/applications.mjs"
 import { differencesOf } from "./transcripts.mjs"
 
 const read = (file) => fs.readFileSync(join(root, file), "utf8")
@@ -39,7 +39,7 @@ const follow = (page) => {
   const folder = join(root, "build", "docs")
   fs.rmSync(folder, { recursive: true, force: true })
   fs.mkdirSync(folder, { recursive: true })
-  const synod = join(root, "scripts", "synod.mjs")
+  const synod = join(distOf(project), "cli", "main.js")
   for (const difference of differencesOf(blocks, { folder, synod })) failures.push(`${page}: ${difference}`)
 
   if (!read(page).includes("examples/models")) return

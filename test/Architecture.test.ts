@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs"
 
 const source = (path: string) => new URL(path.startsWith("test/") ? `../${path}` : `../src/${path}`, import.meta.url)
 const page = readFileSync(new URL("../docs/internals/architecture.md", import.meta.url), "utf8")
-const named = [...page.matchAll(/`(?!(?:synod|dist|effect4?|house)\/)([\w/-]+)`/g)].map(([, path]) => path!)
+const named = [...page.matchAll(/`(?!(?:synod|dist|effect|house)\/)([\w/-]+)`/g)].map(([, path]) => path!)
 
 const foldersIn = (parent: string) =>
   readdirSync(source(parent), { withFileTypes: true }).filter((entry) => entry.isDirectory())
