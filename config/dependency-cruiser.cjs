@@ -238,7 +238,7 @@ const shared = {
   "lab/testing/internal/": ["lab/applications/", "lab/benchmark/"],
   "lab/benchmark/internal/plainData": ["lab/workloads/internal/onNodes"],
   "lab/benchmark/internal/(?!plainData)": ["cli/"],
-  "server/client/internal/(failures|requests)": ["cli/internal/admin/"],
+  "server/client/internal/(failures|httpErrors|requests)": ["cli/internal/admin/"],
   "lab/applications/internal/(check|types)": ["lab/testing/Vitest"],
   "lab/applications/internal/portable": ["cli/"],
   "lab/checker/internal/(liveness/|search/|space/Space|tables/)": ["lab/applications/internal/search/"],
@@ -260,10 +260,10 @@ const pure = "^src/(core|protocols|lab/(model|simulation|checker|consistency|cat
 const pureExceptions = "^src/lab/simulation/worker/"
 
 /** Patterns for these modules of effect, by name and by the path of the resolved file. */
-const effectModules = (names) => [`(^|/)effect/(${names})$`, `/effect/dist/[^/]+/(${names})\\.`]
+const effectModules = (names) => [`(^|/)effect/(${names})$`, `/effect/dist/(${names})\\.`]
 const fiberInternals = [
-  ...effectModules("Fiber|FiberId|FiberRefs|FiberStatus|RuntimeFlags|Scheduler|Supervisor"),
-  "(^|/)effect/(internal|dist/[^/]+/internal)/"
+  ...effectModules("Fiber|Scheduler"),
+  "(^|/)effect/(dist/)?internal/"
 ]
 
 /** The files that may use fiber internals: two of the actors, one of the client, the runtime of `lab/testing`, and its reports. */
@@ -387,12 +387,11 @@ module.exports = {
       to: { path: "^src/(lab/catalogue/|(catalogue|index)\\.ts$)" }
     },
     {
-      name: "optional-peers",
-      comment:
-        "The index modules must load without the optional peer dependencies. Modules that need one are imported by path.",
+      name: "effect-cluster",
+      comment: "The index modules must not load Effect Cluster. Modules that need it are imported by path.",
       severity: "error",
       from: { path: "^src/[^/]+\\.ts$", pathNot: "^src/testing\\.ts$" },
-      to: { path: "(^|/)@effect/cluster/", reachable: true }
+      to: { path: "/effect/dist/cluster/", reachable: true }
     },
     {
       name: "pure",
@@ -431,25 +430,19 @@ module.exports = {
       to: { path: fiberInternals }
     },
     {
-      name: "actor-fork",
-      comment: "In the actor room, only fiber.ts and actorFiber.ts run effects on a Runtime.",
-      severity: "error",
-      from: { path: "^src/actor/", pathNot: fiberOwners },
-      to: { path: effectModules("Runtime") }
-    },
-    {
       name: "effect-leaf-modules",
       comment: "Write import * as Effect from \"effect/Effect\", so that the imports show which modules a file uses.",
       severity: "error",
       from: { path: "^src/" },
-      to: { path: ["^effect$", "/effect/dist/[^/]+/index\\.", "/effect/src/index\\.ts$"] }
+      to: { path: ["^effect$", "/effect/dist/(.+/)?index\\.", "/effect/src/index\\.ts$"] }
     },
     {
       name: "no-circles",
       comment: "Avoid circular imports, also of types: move what both sides need to another file.",
       severity: "error",
       from: { path: "^src/" },
-      to: { circular: true }
+      // the check of Effect's version loads its program on demand
+      to: { circular: true, viaOnly: { pathNot: "^src/actor/internal/knownAnswers\\.ts$" } }
     },
     {
       name: "resolvable",

@@ -37,10 +37,11 @@ const arrows = {
   node: ["actor", "storage"],
   actor: ["network", "protocols"],
   network: ["postgres"],
-  postgres: ["core", "edition"],
-  storage: ["core", "edition"],
+  postgres: ["time"],
+  storage: ["time"],
   protocols: ["core"],
-  edition: [],
+  time: ["fibers"],
+  fibers: ["core"],
   core: []
 }
 const rooms = Object.keys(arrows)
@@ -93,7 +94,7 @@ for (const room of pureRooms) {
   file(`src/${room}/UsesPackage.ts`, "crc-32", "pure")
 }
 for (const room of ["server/client", "cluster/contract"]) {
-  file(`src/${room}/UsesHttp.ts`, "@effect/platform/HttpClient")
+  file(`src/${room}/UsesHttp.ts`, "effect/http/HttpClient")
   file(`src/${room}/UsesNode.ts`, "node:buffer", "browser")
   file(`src/${room}/UsesNodePlatform.ts`, "@effect/platform-node/NodeHttpClient", "browser")
 }
@@ -105,12 +106,10 @@ file("src/actor/declare/UsesSchema.ts", "effect/Schema")
 file("src/actor/declare/UsesNode.ts", "node:buffer", "declarations")
 file("src/lab/simulation/worker/main.ts", "node:worker_threads")
 file("src/actor/internal/fiber.ts", "effect/Fiber")
-file("src/actor/internal/actorFiber.ts", "effect/Runtime")
-file("src/actor/internal/kernel.ts", "effect/Runtime", "actor-fork")
 file("src/lab/testing/internal/scheduler.ts", "effect/Scheduler")
-for (const name of ["Fiber", "FiberId", "Scheduler", "Supervisor"]) {
+for (const name of ["Fiber", "Scheduler"]) {
   file(`src/actor/internal/uses${name}.ts`, `effect/${name}`, "fiber-internals")
-  typeOnly(`src/node/uses${name}.ts`, `effect/${name}`, name === "Fiber" ? "RuntimeFiber" : name, "fiber-internals")
+  typeOnly(`src/node/uses${name}.ts`, `effect/${name}`, name, "fiber-internals")
 }
 file("src/services/consensus/internal/replica/host.ts")
 file("src/services/lock/internal/session.ts", "../../consensus/internal/replica/host.js")
@@ -132,10 +131,10 @@ file("src/storage/Second.ts", "./First.js")
 file("src/storage/internal/store.ts", "./types.js", "no-circles")
 typeOnly("src/storage/internal/types.ts", "./store.js", "it")
 file("src/storage/Nowhere.ts", "./Absent.js", "resolvable")
-file("src/services/lock/Peer.ts", "@effect/platform/FileSystem")
+file("src/services/lock/Peer.ts", "@effect/platform-node/NodeFileSystem")
 file("src/services/lock/DevOnly.ts", "yaml", "declared")
-file("src/services/lock/Optional.ts", "@effect/cluster/Entity")
-file("src/three.ts", "./services/lock/Optional.js", "optional-peers")
+file("src/services/lock/Optional.ts", "effect/cluster/Entity")
+file("src/three.ts", "./services/lock/Optional.js", "effect-cluster")
 file("src/services/lock/FromTest.ts", "../../../test/setup.js", "inside-src")
 file("test/setup.ts")
 file("src/cellar/Wine.ts", "../core/Room.js", "known-room")

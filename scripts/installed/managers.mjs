@@ -1,6 +1,6 @@
 // Installs Synod from its tarball and from its git repository, with npm and with pnpm, and runs the README's programs.
 import { equal, match } from "node:assert/strict"
-import { existsSync, writeFileSync } from "node:fs"
+import { existsSync } from "node:fs"
 import { delimiter, join } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
@@ -10,7 +10,7 @@ import { copyCheckout, emptyProject } from "../support/applications.mjs"
 import { node, run } from "../support/processes.mjs"
 import { isTest, lastPrinted, runTests } from "./manual.mjs"
 
-const pnpm = "pnpm@12.31.0"
+const pnpm = "pnpm@12.32.0"
 
 const quiet = { npm_config_audit: "false", npm_config_fund: "false", npm_config_ignore_scripts: "true" }
 
@@ -39,12 +39,13 @@ export const fromEachSource = async (tarball, parent) => {
   const repository = `git+${pathToFileURL(await copyCheckout(join(parent, "repository")))}`
   const variables = { ...await withPnpm(parent), npm_config_ignore_scripts: "false" }
   const forTests = "@effect/vitest vitest"
-  // pnpm does not let a program import the peers of its dependencies
+  // pnpm hides the peers of a dependency from the program, and runs only the scripts that the project allows
+  const allowed = `--allow-build="synod@${repository}" --config.strict-dep-builds=false`
   const ways = {
     "npm-tarball": `npm install "${tarball}" ${forTests}`,
     "pnpm-tarball": `pnpm add --ignore-scripts "${tarball}" effect ${forTests}`,
     "npm-git": `npm install "${repository}" ${forTests}`,
-    "pnpm-git": `pnpm add "${repository}" effect ${forTests}`
+    "pnpm-git": `pnpm add ${allowed} "${repository}" effect ${forTests}`
   }
   for (const [name, command] of Object.entries(ways)) {
     const folder = emptyProject(join(parent, name))

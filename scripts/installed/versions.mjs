@@ -1,4 +1,4 @@
-// Installs the package with the commands of the README and of the guide, beside several versions of Effect.
+// Installs the package with the commands of the guide, beside several versions of Effect.
 import { deepEqual, equal, match, ok } from "node:assert/strict"
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -13,8 +13,9 @@ const oldestEffect = manifest.peerDependencies.effect.slice("^".length)
 const onFolders = ["ActorNode", "ClusterNode", "Storage"]
 const onServers = ["PostgresActorStore", "PostgresLog", "EtcdLog"]
 
-/** Returns the lines of a page that install the package, for this tarball. */
-const documented = (page, pattern, tarball) => {
+/** Returns the lines of the guide that install the package, for this tarball. */
+const documented = (pattern, tarball) => {
+  const page = "docs/guide/getting-started.md"
   const lines = pattern.exec(readFileSync(join(root, page), "utf8"))
   if (lines === null) throw new Error(`${page} no longer has the commands that install the package`)
   return lines[0].replace(/\S*synod-\S*\.tgz/, `"${tarball}"`)
@@ -60,8 +61,8 @@ const withChangedId = async (folder) => {
 }
 
 export const otherVersions = async (tarball, folder) => {
-  const plain = documented("README.md", /^npm install \S*synod-\S*\.tgz$/m, tarball)
-  const commands = documented("docs/guide/getting-started.md", /^v=.*\nnpm install .*synod-\S*\.tgz.*/m, tarball)
+  const plain = documented(/^npm install \S*synod-\S*\.tgz.*/m, tarball)
+  const commands = documented(/^v=.*\nnpm install .*synod-\S*\.tgz.*/m, tarball)
 
   const empty = project(join(folder, "empty"))
   await shell(plain, empty)

@@ -3,6 +3,7 @@
  *
  * @since 0.2.0
  */
+import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Agent } from "@effect/platform-node/Undici"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -13,7 +14,6 @@ import type { SecureContextOptions } from "node:tls"
 import { mistakeIn } from "../../core/internal/certificates.js"
 import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { transportError } from "./internal/httpErrors.js"
-import { clientOf } from "./internal/undici.js"
 
 /**
  * The certificates for HTTPS, in PEM format. `ca` is the authority of the members. `cert` and `key` are those of the
@@ -67,7 +67,7 @@ export const layer = (options: Options = {}): Layer.Layer<HttpClient.HttpClient>
         Effect.sync(() => new Agent({ connect: { ...options, timeout: connectMillis }, allowH2: false })),
         (agent) => Effect.promise(() => agent.destroy())
       )
-      const http = yield* clientOf(agent)
+      const http = yield* Effect.provideService(NodeHttpClient.makeUndici, NodeHttpClient.Dispatcher, agent)
       const problem = problemOf(options, Clock.Clock.defaultValue().currentTimeMillisUnsafe())
       if (problem === undefined) return http
       yield* ObservedLog.error(problem)

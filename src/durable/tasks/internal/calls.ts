@@ -1,7 +1,7 @@
 /** Finds the shard of a task, and reaches it by a call or through the SQL inbox. */
 import * as Effect from "effect/Effect"
 import type { Tagged } from "../../../actor/internal/types.js"
-import { isOpen } from "../../../postgres/OpenTransactions.js"
+import { isOpen } from "../../../fibers/OpenTransactions.js"
 import { call, type Mode, targetOf, tooLarge } from "../../actors/internal/calls/calls.js"
 import { deliverWaiting } from "../../actors/internal/calls/deliverWaiting.js"
 import type { JoinedRow } from "../../actors/internal/calls/Inbox.js"

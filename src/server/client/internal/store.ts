@@ -13,7 +13,7 @@ import * as Stream from "effect/Stream"
 import type { Change, Leased, Listed, Transacted } from "../../../cluster/contract/keys.js"
 import { Transaction } from "../../../cluster/contract/keys.js"
 import type { Level } from "../../../cluster/contract/terms.js"
-import { wholeListing } from "../../../services/key-value/internal/wholeListing.js"
+import { wholeListing } from "../../../fibers/wholeListing.js"
 import type {
   BadRequest,
   Compacted,

@@ -11,6 +11,7 @@ import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
 import { difference } from "../../../core/internal/trieDifference.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
+import { wholeListing } from "../../../fibers/wholeListing.js"
 import type { Entry } from "../../../protocols/key-value/Entries.js"
 import { entryOf } from "../../../protocols/key-value/Entries.js"
 import { KeyOrder } from "../../../protocols/key-value/KeyOrder.js"
@@ -20,7 +21,6 @@ import { turn } from "../../../time/EventLoop.js"
 import { rereading } from "../../consensus/internal/replica/repair/retry.js"
 import type { ReadOptions, Unavailable } from "../../consensus/ReplicatedStateMachine.js"
 import { Compacted } from "../../consensus/ReplicatedStateMachine.js"
-import { wholeListing } from "./wholeListing.js"
 
 /** How long a node keeps the store of a listing after its last page, so that the next page shows the same revision. */
 const keepMillis = 60_000

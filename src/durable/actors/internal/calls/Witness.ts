@@ -26,9 +26,6 @@ Requests.addService(Witness)
 /** The answer of a request that could not be repeated, because its handler writes. */
 export const handlerWrites = "the handler writes"
 
-/** The caller with which an ask that had none is repeated as a view. A view of the gateway has no caller, and no user has this id. */
-export const ownCode = ""
-
 /** Tells a witness of an ask. Returns the function that takes its outcome. */
 export const witnessAsk = (
   witness: OnRead,

@@ -16,6 +16,7 @@ import type { Node } from "../node.js"
 import { assertListed } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
+import { ownCode } from "../runtime/ownCode.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
 import type { Kind } from "../schemas/manifests.js"
 import { isTaskType } from "../schemas/taskNames.js"
@@ -27,7 +28,7 @@ import type { Type } from "../types.js"
 import type { OutgoingCall } from "./Caller.js"
 import { awaitJoinedRows } from "./deliverWaiting.js"
 import { joinTell, mayOnlyRead } from "./openTransactions.js"
-import { ownCode, Witness, witnessAsk } from "./Witness.js"
+import { Witness, witnessAsk } from "./Witness.js"
 
 /** An actor, as a node reaches it. */
 export interface Target extends Callee {

@@ -6,7 +6,7 @@
  * that was begun outside of a transaction by the only fiber that has joined rows, or a long time after the last row.
  */
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import { isOpen } from "../../../../postgres/OpenTransactions.js"
+import { isOpen } from "../../../../fibers/OpenTransactions.js"
 import type { Environment } from "../partition/Environment.js"
 import { addressOf } from "../rows/rowKeys.js"
 

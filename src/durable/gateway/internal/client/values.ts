@@ -5,7 +5,7 @@ import { GatewayRefused } from "../../../../actor/declare/internal/errors.js"
 import type { Exposed } from "../../../../actor/declare/internal/exposed.js"
 import type { Json } from "../../../../actor/declare/internal/json.js"
 import type { Tagged } from "../../../../actor/declare/internal/messages.js"
-import { literalsOf } from "../routes/discriminants.js"
+import { literalsOf } from "./discriminants.js"
 import { ClientOutdated } from "./setbacks.js"
 
 export interface Encoded {
