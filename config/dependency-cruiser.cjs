@@ -204,7 +204,7 @@ const shared = {
     "lab/testing/internal/(states/|Globals)"
   ],
   "services/consensus/internal/timelines/": ["cluster/", "durable/actors/internal/hosts/"],
-  "services/effect-cluster/internal/(entityActor|occupancy|rpc)": ["durable/actors/ActorEntity"],
+  "services/effect-cluster/internal/(entityActor|occupancy)": ["durable/actors/ActorEntity"],
   "services/internal/": ["services/", "cluster/", "durable/"],
   "services/consensus/internal/shared-log/(name|postgres/errors|postgres/service)": [
     "cluster/internal/(postgres|backup/)"

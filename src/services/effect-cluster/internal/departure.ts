@@ -10,10 +10,14 @@ import { EntityNotAssignedToRunner } from "effect/cluster/ClusterError"
 import type { IncomingRequest } from "effect/cluster/Message"
 import type { MessageStorage } from "effect/cluster/MessageStorage"
 import { Sharding } from "effect/cluster/Sharding"
+import type { Snowflake } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Microtask from "../../../fibers/Microtask.js"
+import { internals } from "../../../fibers/resumption.js"
 import { shielded } from "../../../fibers/Waits.js"
 import type { ConsensusService } from "../../consensus/ReplicatedStateMachine.js"
 
@@ -99,5 +103,50 @@ export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage =
           storage.unprocessedMessages(shards, options)
         )
       })
+  }
+}
+
+/** Effect sends the `Interrupt` of a call within this time, or not at all. */
+const interruptMillis = 10_000
+
+/**
+ * Returns a storage that ignores an `Interrupt` which is no cancellation. A server still interrupts its callers if
+ * `preemptiveShutdown` is off, and Effect then cancels their requests.
+ *
+ * Each call has a fiber of its own. A caller that cancels interrupts that fiber. A server only makes it end with an
+ * interruption.
+ */
+export const withoutFalseInterrupts = (storage: Storage, now: () => number): Storage => {
+  const lastSent = new WeakMap<object, Snowflake>()
+  /** When a server ended the fiber of each request, oldest first. */
+  const interrupted = new Map<Snowflake, number>()
+
+  const onExitOf = (fiber: Fiber.Fiber<unknown, unknown>) => (exit: Exit.Exit<unknown, unknown>) => {
+    if (!Exit.hasInterrupts(exit) || internals(fiber)._interruptedCause !== undefined) return
+    for (const [request, at] of interrupted) {
+      if (now() - at < interruptMillis) break
+      interrupted.delete(request)
+    }
+    interrupted.set(lastSent.get(fiber)!, now())
+  }
+
+  return {
+    ...storage,
+    saveRequest: (message) =>
+      Effect.tap(storage.saveRequest(message), (result) =>
+        Effect.withFiber((fiber) => {
+          if (!lastSent.has(fiber)) fiber.addObserver(onExitOf(fiber))
+          lastSent.set(fiber, result._tag === "Duplicate" ? result.originalId : message.envelope.requestId)
+          return Effect.void
+        })),
+    saveEnvelope: (message) => {
+      const { _tag, requestId } = message.envelope
+      if (_tag !== "Interrupt") return storage.saveEnvelope(message)
+      // Effect sends it from an earlier observer of that fiber
+      return Effect.flatMap(
+        Microtask.yieldNow,
+        () => interrupted.has(requestId) ? Effect.void : storage.saveEnvelope(message)
+      )
+    }
   }
 }

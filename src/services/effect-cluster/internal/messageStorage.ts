@@ -32,7 +32,7 @@ import * as Durations from "../../../time/Durations.js"
 import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
 import { Consensus } from "../../consensus/ReplicatedStateMachine.js"
 import { messagesMachine } from "./codecs.js"
-import { remoteCallsOf, withRemoteCalls } from "./departure.js"
+import { remoteCallsOf, withoutFalseInterrupts, withRemoteCalls } from "./departure.js"
 import { isEvicted } from "./eviction.js"
 import type { Executions, KeyOf } from "./inherited.js"
 import { makeExecutions, readEnvelope, readReply } from "./inherited.js"
@@ -265,7 +265,7 @@ export const make = (
             )
         )
     }
-    return withRemoteCalls(withRefusals(storage, ids), remoteCallsOf(consensus))
+    return withoutFalseInterrupts(withRemoteCalls(withRefusals(storage, ids), remoteCallsOf(consensus)), now)
   })
 
 /** A key is made from the type and the id of an address, which are the same texts in both forms. */
