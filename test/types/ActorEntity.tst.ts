@@ -48,7 +48,7 @@ describe("ActorEntity.layer", () => {
       counter
     )
     expect(layer).type.not.toBeCallableWith(entity(Rpc.make("Add", { success: Schema.Int, error })), counter)
-    const success = RpcSchema.Stream({ success: Schema.Int, failure: error })
+    const success = RpcSchema.Stream(Schema.Int, error)
     expect(layer).type.not.toBeCallableWith(entity(Rpc.make("Add", { payload, success })), counter)
   })
 })

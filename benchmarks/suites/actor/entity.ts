@@ -1,5 +1,5 @@
 /**
- * Asks of an Entity of @effect/cluster, whose runner and storage are in this process.
+ * Asks of an Entity of Effect Cluster, whose runner and storage are in this process.
  */
 import * as Entity from "effect/cluster/Entity"
 import * as TestRunner from "effect/cluster/TestRunner"

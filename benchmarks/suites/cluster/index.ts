@@ -18,7 +18,7 @@ const group = (inFlight: number, operations: number): Group => ({
     {
       name: "ClusterStorage over Raft",
       role: "ours",
-      version: versionOf("@effect/cluster"),
+      version: versionOf("effect"),
       start: () => import("./synod.js").then(({ start }) => start(inFlight))
     },
     {

@@ -1,4 +1,5 @@
-/** The package's own storage on one PostgreSQL server, which writes each transaction to disk. */
+/** Effect's own storage on one PostgreSQL server, which writes each transaction to disk. */
+import * as NodeCrypto from "@effect/platform-node/NodeCrypto"
 import * as PgClient from "@effect/sql-pg/PgClient"
 import * as ShardingConfig from "effect/cluster/ShardingConfig"
 import * as Snowflake from "effect/cluster/Snowflake"
@@ -12,6 +13,8 @@ export const start = async (inFlight: number): Promise<Started> => {
   const server = await Postgres.start({ fsync: true })
   const { host, port, username } = server
   const client = PgClient.layer({ host, port, username, database: "postgres", maxConnections: 32 })
-  const storage = SqlMessageStorage.layer.pipe(Layer.provide([client, ShardingConfig.layerDefaults]))
+  const storage = SqlMessageStorage.layer.pipe(
+    Layer.provide([client, NodeCrypto.layerDigest, ShardingConfig.layerDefaults])
+  )
   return measured(Layer.merge(storage, Snowflake.layerGenerator), inFlight, server.stop)
 }

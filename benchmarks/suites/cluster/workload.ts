@@ -46,7 +46,7 @@ const cycle = (n: number, inFlight: number) =>
       Effect.andThen(
         storage.saveReply(
           new Reply.ReplyWithContext<Add>({
-            reply: new Reply.WithExit<Add>({ id: ids.unsafeNext(), requestId, exit: Exit.succeed(1) }),
+            reply: new Reply.WithExit<Add>({ id: ids.nextUnsafe(), requestId, exit: Exit.succeed(1) }),
             context: Context.empty(),
             rpc: Add
           })
@@ -65,7 +65,7 @@ const cycle = (n: number, inFlight: number) =>
     }))
     const send = (by: number) =>
       Effect.gen(function*() {
-        const requestId = ids.unsafeNext()
+        const requestId = ids.nextUnsafe()
         const done = yield* Deferred.make<void>()
         waiting.set(requestId, done)
         yield* storage.saveRequest(
@@ -79,6 +79,7 @@ const cycle = (n: number, inFlight: number) =>
             }),
             context: Context.empty(),
             rpc: Add,
+            annotations: Add.annotations,
             lastReceivedReply: Option.none(),
             respond: () => Effect.void
           })

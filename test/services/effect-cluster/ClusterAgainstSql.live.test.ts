@@ -1,4 +1,5 @@
-/** The same workflows and entities on `ClusterStorage` with a tiny `maxBytes`, and on the package's SQL storage. */
+/** The same workflows and entities on `ClusterStorage` with a tiny `maxBytes`, and on Effect's SQL storage. */
+import * as NodeCrypto from "@effect/platform-node/NodeCrypto"
 import { afterAll, beforeAll, expect, it } from "@effect/vitest"
 import * as SqlMessageStorage from "effect/cluster/SqlMessageStorage"
 import * as Effect from "effect/Effect"
@@ -35,9 +36,12 @@ for (const [seed, sizes] of plans) {
             Layer.provide(Raft.layer({ node, nodes: ["runner", "client"], timeout: "1 minute" })),
             Layer.provide(Layer.succeedContext(ground))
           )
-        const sql = () => Layer.provide(SqlMessageStorage.layerWith({ prefix: `seed${seed}` }), client(server))
-        // the SQL storage takes a chunk that it reads for a final reply, so there the streams are not polled
-        const [found, expected] = yield* Effect.all([execute(plan, replicated), execute(plan, sql, "runner")], {
+        const sql = () =>
+          Layer.provide(SqlMessageStorage.layerWith({ prefix: `seed${seed}` }), [
+            client(server),
+            NodeCrypto.layerDigest
+          ])
+        const [found, expected] = yield* Effect.all([execute(plan, replicated), execute(plan, sql)], {
           concurrency: 2
         })
         expect(found).toEqual(expected)

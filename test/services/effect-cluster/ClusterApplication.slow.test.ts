@@ -1,5 +1,5 @@
 /**
- * Applications of Effect's cluster package on replicated storages: what happens when a runner leaves, and when it
+ * Applications of Effect Cluster on replicated storages: what happens when a runner leaves, and when it
  * crashes.
  */
 import { describe, expect, it } from "@effect/vitest"
@@ -13,6 +13,7 @@ import * as Cron from "effect/Cron"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
 import * as Rpc from "effect/rpc/Rpc"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
@@ -46,7 +47,7 @@ const Counter = Entity.make("Counter", [
   Rpc.make("Add", { payload: { by: Schema.Int }, success: Schema.Int }).annotate(Persisted, true)
 ])
 
-describe("An application of Effect's cluster package", () => {
+describe("An application of Effect Cluster", () => {
   const handled: Array<{ readonly port: number; readonly id: string }> = []
   const counters = Array.from({ length: 12 }, (_, i) => `counter ${i}`)
 
@@ -181,8 +182,8 @@ describe("An application of Effect's cluster package", () => {
         yield* runners[port - 1]!.crash
         const other = runners[port % 3]!
         const poll = Effect.andThen(Effect.sleep("1 second"), other.run(Order.poll(id)))
-        const result = yield* Effect.repeat(poll, { until: (found) => found?._tag === "Complete" })
-        expect(result).toMatchObject({ exit: { value: "pay, ship" } })
+        const result = yield* Effect.repeat(poll, { until: Option.exists(({ _tag }) => _tag === "Complete") })
+        expect(result).toMatchObject({ value: { exit: { value: "pay, ship" } } })
         expect(steps).toEqual([`pay at ${port}`, expect.stringMatching(/^ship at /)])
         expect(steps[1]).not.toBe(`ship at ${port}`)
       })

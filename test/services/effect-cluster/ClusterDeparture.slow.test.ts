@@ -61,7 +61,7 @@ const application = Layer.mergeAll(
   Order.toLayer((what) => Activity.make({ name: "pack", success: Schema.String, execute: work(what) }))
 )
 
-const world = (config: Partial<ShardingConfig.ShardingConfig["Type"]> = {}) => {
+const world = (config: Partial<ShardingConfig.ShardingConfig["Service"]> = {}) => {
   const [shared, shardingAt] = [soleConsensus(), makeConnections()]
   const start = (port: number) =>
     Effect.gen(function*() {

@@ -59,7 +59,7 @@ describe("ClusterStorage", () => {
         const poll = Effect.delay(storage.repliesFor([request]), "1 second")
         expect(yield* Effect.timeout(Effect.repeat(poll, { until: ({ length }) => length > 0 }), "1 minute"))
           .toMatchObject([{
-            exit: { cause: { defect: { message: expect.stringContaining("no longer has request") } } }
+            exit: { cause: { reasons: [{ defect: { message: expect.stringContaining("no longer has request") } }] } }
           }])
       })
   )
@@ -81,19 +81,24 @@ describe("ClusterStorage", () => {
       expect(yield* storage.repliesFor([request])).toHaveLength(1)
     }))
 
-  story("delivers a request that was reset during a read with the next read", () =>
-    Effect.gen(function*() {
-      const { storage } = yield* storageOf(({ read }) => ({ read: (f) => Effect.delay(read(f), "5 seconds") }))
-      const request = yield* order(1)
-      yield* storage.saveRequest(request)
-      expect(yield* storage.unprocessedMessages(shards)).toHaveLength(1)
-      const reading = yield* Effect.forkChild(storage.unprocessedMessages(shards))
-      yield* Effect.sleep("1 second")
-      yield* storage.saveReply(yield* answer(request, 1))
-      yield* storage.clearReplies(request.envelope.requestId)
-      expect(yield* Fiber.join(reading)).toHaveLength(0)
-      expect(yield* storage.unprocessedMessages(shards)).toHaveLength(1)
-    }))
+  story(
+    "delivers a request that was reset during a read, and again if its runner gives it back",
+    () =>
+      Effect.gen(function*() {
+        const { storage } = yield* storageOf(({ read }) => ({ read: (f) => Effect.delay(read(f), "5 seconds") }))
+        const request = yield* order(1)
+        yield* storage.saveRequest(request)
+        expect(yield* storage.unprocessedMessages(shards)).toHaveLength(1)
+        const reading = yield* Effect.forkChild(storage.unprocessedMessages(shards))
+        yield* Effect.sleep("1 second")
+        yield* storage.saveReply(yield* answer(request, 1))
+        yield* storage.clearReplies(request.envelope.requestId)
+        expect(yield* Fiber.join(reading)).toHaveLength(1)
+        expect(yield* storage.unprocessedMessages(shards)).toHaveLength(0)
+        yield* storage.resetRequests([request.envelope.requestId])
+        expect(yield* storage.unprocessedMessages(shards)).toHaveLength(1)
+      })
+  )
 
   story(
     "upgrades the state before its first request, also if the consensus has yet to meet its members",
@@ -111,7 +116,7 @@ describe("ClusterStorage", () => {
         }))
         yield* storage.saveRequest(yield* order(1))
         expect(yield* storage.saveRequest(yield* order(1))).toMatchObject({ _tag: "Duplicate" })
-        expect(proposed).toEqual(["Upgrade", "KeepKeys", "Tick", "Submit", "Submit"])
+        expect(proposed).toEqual(["Upgrade", "KeepKeys", "Tick", "Inherit", "Submit", "Submit"])
         expect((yield* state).reserve).toBeGreaterThan(0)
       })
   )

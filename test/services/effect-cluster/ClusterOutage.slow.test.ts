@@ -1,5 +1,6 @@
 /** Workflows continue after an outage of the consensus, also if it outlasts the leases of the shards. */
 import { describe, expect, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as ClusterWorkflowEngine from "effect/cluster/ClusterWorkflowEngine"
 import { RunnerAddress } from "effect/cluster/RunnerAddress"
 import * as ShardingConfig from "effect/cluster/ShardingConfig"
@@ -16,7 +17,6 @@ import * as Choice from "synod/core/Choice"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
 import { Consensus, Unavailable } from "synod/services/ReplicatedStateMachine"
-import * as OldEffect from "../../old/Effect.js"
 import { seedsTo } from "../../scale.js"
 import { makeConnections } from "../../swarm/workloads/cluster/connections.js"
 import { soleConsensus } from "../soleConsensus.js"
@@ -54,9 +54,9 @@ interface Outage {
 /** Returns the orders that have not ended some time after the outage. */
 const stalledBy = ({ begins, canRead, millis, orders, restarts, runners }: Outage) =>
   Effect.gen(function*() {
-    const [shared, shardingAt, clock] = [soleConsensus(), makeConnections(), yield* OldEffect.clock]
+    const [shared, shardingAt, clock] = [soleConsensus(), makeConnections(), yield* Clock.Clock]
     let [end, isArmed] = [undefined as number | undefined, false]
-    const isOut = () => end !== undefined && clock.unsafeCurrentTimeMillis() < end
+    const isOut = () => end !== undefined && clock.currentTimeMillisUnsafe() < end
     const refusal = Effect.delay(new Unavailable({ reason: "NoLeader" }), 500)
     const consensus: ConsensusService = {
       ...shared,
@@ -66,7 +66,7 @@ const stalledBy = ({ begins, canRead, millis, orders, restarts, runners }: Outag
           read: (f, options) => Effect.suspend(() => isOut() && !canRead ? refusal : replica.read(f, options)),
           propose: (command) =>
             Effect.suspend(() => {
-              if (isArmed && begins(JSON.stringify(command))) end ??= clock.unsafeCurrentTimeMillis() + millis
+              if (isArmed && begins(JSON.stringify(command))) end ??= clock.currentTimeMillisUnsafe() + millis
               return isOut() ? refusal : replica.propose(command)
             })
         }))
@@ -107,7 +107,10 @@ const stalledBy = ({ begins, canRead, millis, orders, restarts, runners }: Outag
     for (let round = 0; round < 12 && open.length > 0; round++) {
       yield* Effect.sleep("5 seconds")
       const isOpen = (id: string) =>
-        Effect.map(Order.poll(id), (result) => result?._tag !== "Complete" || result.exit._tag !== "Success")
+        Effect.map(
+          Order.poll(id),
+          (found) => !Option.exists(found, (result) => result._tag === "Complete" && result.exit._tag === "Success")
+        )
       open = yield* Effect.provide(Effect.filter(open, isOpen), first!)
     }
     return open

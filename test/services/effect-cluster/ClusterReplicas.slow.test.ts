@@ -91,7 +91,7 @@ describe("ClusterStorage", () => {
 
 it.effect.each([true, false])("the start warns unless preemptiveShutdown is on (%s)", (preemptiveShutdown) => {
   const lines: Array<string> = []
-  const needs = [ShardingConfig.layer({ preemptiveShutdown }), Layer.succeed(Consensus, soleConsensus())] as const
+  const needs = Layer.merge(ShardingConfig.layer({ preemptiveShutdown }), Layer.succeed(Consensus, soleConsensus()))
   return Layer.build(Layer.provide(ClusterStorage.layerRunners(), needs)).pipe(
     Effect.map(() => expect(lines.some((line) => line.includes("preemptiveShutdown"))).toBe(!preemptiveShutdown)),
     Effect.provide(logged(lines))

@@ -59,7 +59,7 @@ describe("A reply", () => {
       Effect.gen(function*() {
         const shared = soleConsensus()
         let attempts = 0
-        const timeOut = () => (attempts++, Effect.delay(error, "40 seconds"))
+        const timeOut = () => (attempts++, Effect.delay(Effect.fail(error), "40 seconds"))
         const first = yield* start(intercepted(shared, timeOut), 1, bankOf("first"))
         yield* first.run(Effect.flatMap(Bank.client, (bank) => bank("one").Ask({}, { discard: true })))
         yield* Effect.andThen(Effect.sleep("5 seconds"), first.leave)

@@ -1,4 +1,4 @@
-/** The properties of a storage that users of Effect's cluster package rely on. The three nodes share one state. */
+/** The properties of a storage that users of Effect Cluster rely on. The three nodes share one state. */
 import { describe, expect, it } from "@effect/vitest"
 import type * as Message from "effect/cluster/Message"
 import { MessageStorage } from "effect/cluster/MessageStorage"
@@ -47,12 +47,20 @@ const story = (
     }).pipe(Effect.provide(Snowflake.layerGenerator)))
 
 const shard = (id: number) => ShardId.make("default", id)
-const { acquire, refresh, register, release, releaseAll, setRunnerHealth, unregister } = Effect.serviceFunctions(
-  RunnerStorage
-)
+type Runners = RunnerStorage["Service"]
+const call =
+  <Args extends Array<unknown>, A, E>(of: (runners: Runners) => (...args: Args) => Effect.Effect<A, E>) =>
+  (...args: Args) => RunnerStorage.use((runners) => of(runners)(...args))
+const acquire = call((runners) => runners.acquire)
+const refresh = call((runners) => runners.refresh)
+const register = call((runners) => runners.register)
+const release = call((runners) => runners.release)
+const releaseAll = call((runners) => runners.releaseAll)
+const setRunnerHealth = call((runners) => runners.setRunnerHealth)
+const unregister = call((runners) => runners.unregister)
 const getRunners = Effect.flatMap(RunnerStorage, (storage) => storage.getRunners)
 
-const storage = <A, E>(use: (storage: MessageStorage["Type"]) => Effect.Effect<A, E>) =>
+const storage = <A, E>(use: (storage: MessageStorage["Service"]) => Effect.Effect<A, E>) =>
   Effect.flatMap(MessageStorage, use)
 type Sent = Effect.Success<ReturnType<typeof question>>
 const save = (request: Sent) => storage((all) => all.saveRequest(request))
@@ -74,18 +82,60 @@ const receive = (...shards: ReadonlyArray<number>) =>
   )
 
 describe("ClusterStorage: messages", () => {
-  story(
-    "a caller reads its reply from the storage if the shard has left since it began to save",
-    (a) =>
-      a(Effect.gen(function*() {
-        const [all, request] = [yield* MessageStorage, yield* question({ text: "where?" })]
-        yield* save(request)
-        yield* all.unregisterShardReplyHandlers(shard(1))
-        const waiting = yield* Effect.forkChild(Effect.timeout(all.registerReplyHandler(request), 1_000))
-        yield* adjust(1_000)
-        expect((yield* Effect.flip(Fiber.join(waiting)))._tag).toBe("EntityNotAssignedToRunner")
-      }))
-  )
+  story("are read up to a limit and by entity, and the others stay unread", (a) =>
+    a(Effect.gen(function*() {
+      const all = yield* MessageStorage
+      const sent = yield* Effect.forEach(
+        ["1", "2", "3", "4"],
+        (text) => Effect.tap(question({ text }, { entity: text, shard: 1 + Number(text) % 2 }), save)
+      )
+      const [first, , third] = sent.map(({ envelope }) => envelope.address)
+      const read = (options?: Parameters<typeof all.unprocessedMessages>[1]) =>
+        Effect.map(
+          all.unprocessedMessages([shard(1), shard(2)], options),
+          (found) => found.map(({ envelope }) => envelope.address.entityId)
+        )
+      expect(yield* read({ addresses: [third!] })).toEqual(["3"])
+      expect(yield* read({ limit: 2 })).toEqual(["1", "2"])
+      expect(yield* read()).toEqual(["4"])
+      yield* all.resetAddresses([first!, third!])
+      expect(yield* read()).toEqual(["1", "3"])
+    })))
+
+  story("are listed by entity and tag, finished or not", (a) =>
+    a(Effect.gen(function*() {
+      const first = yield* Effect.tap(order(1), save)
+      yield* respond(answer(first, 1))
+      for (const other of [order(2), order(3, 0, { entity: "One" }), question({ text: "?" })]) yield* save(yield* other)
+      const found = yield* storage((all) => all.requestsForAddress({ address: first.envelope.address, tag: "Order" }))
+      expect(found.map(({ payload }) => (payload as { number: number }).number).toSorted()).toEqual([1, 2])
+    })))
+
+  story("keep their reply if a reset expects another one", (a) =>
+    a(Effect.gen(function*() {
+      const request = yield* Effect.tap(order(1), save)
+      const reset = (expectedReplyId: Snowflake.Snowflake) =>
+        storage((all) => all.clearReplies(request.envelope.requestId, { expectedReplyId }))
+      const { reply: first } = yield* respond(answer(request, 1))
+      yield* reset(first.id)
+      expect(yield* repliesFor(request)).toEqual([])
+      yield* respond(answer(request, 2))
+      yield* reset(first.id)
+      expect(yield* repliesFor(request)).toHaveLength(1)
+    })))
+
+  story("are deleted with their keys if they have finished before a time", (a) =>
+    a(Effect.gen(function*() {
+      const sent = yield* Effect.forEach([0, 1, 2, 3, 4], (number) => Effect.tap(order(number), save))
+      for (const [number, request] of sent.slice(0, 4).entries()) {
+        yield* Effect.andThen(TestClock.setTime(number), respond(answer(request, number)))
+      }
+      const remove = (entityType: string, limit: number) =>
+        storage((all) => all.deleteProcessed({ entityType, completedBefore: 3, limit }))
+      expect([yield* remove("Sho", 9), yield* remove("Shop", 2), yield* remove("Shop", 9)]).toEqual([0, 2, 1])
+      const again = yield* Effect.forEach([0, 1, 2, 3, 4], (number) => Effect.flatMap(order(number), save))
+      expect(again.map(({ _tag }) => _tag)).toEqual(["Success", "Success", "Success", "Duplicate", "Duplicate"])
+    })))
 
   story("are delivered once, in the order in which any node saved them", (a, b) =>
     Effect.gen(function*() {
@@ -311,6 +361,21 @@ describe("ClusterStorage: runners", () => {
       yield* a(releaseAll(address(1)))
       expect(yield* b(acquire(address(2), shards(2, 3)))).toEqual(shards(2, 3))
       expect(yield* a(acquire(address(1), []))).toEqual([])
+    }))
+
+  story("lose a lock that they no longer name, and a look at a lock renews nothing", (a, b) =>
+    Effect.gen(function*() {
+      yield* a(acquire(address(1), shards(1, 2)))
+      yield* b(acquire(address(3), shards(3)))
+      for (let round = 0; round < 4; round++) {
+        expect(yield* a(refresh(address(1), shards(1)))).toEqual(shards(1))
+        if (round < 3) {
+          expect(yield* b(refresh(address(3), shards(1, 3), { heartbeat: false }))).toEqual(shards(3))
+          expect(yield* b(acquire(address(2), shards(1, 2, 3)))).toEqual([])
+        }
+        yield* adjust(lease / 3)
+      }
+      expect(yield* b(acquire(address(2), shards(1, 2, 3)))).toEqual(shards(2, 3))
     }))
 
   story("that crashed lose their shards and their place when the lease has run out", (a, b) =>

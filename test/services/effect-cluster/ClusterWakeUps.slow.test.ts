@@ -1,4 +1,4 @@
-/** A runner may stop or give up a shard while a call is on its way to the wait for a reply. The call must still end. */
+/** A runner may stop while a call is on its way to the wait for a reply. The call must still end. */
 import { EntityAddress } from "effect/cluster/EntityAddress"
 import { EntityId } from "effect/cluster/EntityId"
 import { EntityType } from "effect/cluster/EntityType"
@@ -8,7 +8,7 @@ import { Sharding } from "effect/cluster/Sharding"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import type { RemoteCalls } from "synod/services/effect-cluster/internal/departure"
-import { redirect, withMovedShards, withRemoteCalls } from "synod/services/effect-cluster/internal/departure"
+import { redirect, withRemoteCalls } from "synod/services/effect-cluster/internal/departure"
 import { it } from "synod/testing"
 
 const options = { seeds: 3, preemption: 1, reduceFor: 0 }
@@ -25,11 +25,14 @@ const together = (...all: Array<Effect.Effect<unknown, unknown>>) =>
 const shardId = ShardId.make("default", 1)
 const address = new EntityAddress({ shardId, entityType: EntityType.make("type"), entityId: EntityId.make("id") })
 const request = { _tag: "IncomingRequest", envelope: { requestId: 1n, address } } as never
-const slowToRegister = Effect.map(MessageStorage.make(MessageStorage.noop), (storage): typeof storage => ({
-  ...storage,
-  registerReplyHandler: (message) => Effect.andThen(someTurns, storage.registerReplyHandler(message))
-}))
-const callAt = (storage: MessageStorage.MessageStorage["Type"], isShutdown: () => boolean) =>
+const slowToRegister = Effect.map(
+  MessageStorage.make({ ...MessageStorage.noop, saveReply: Effect.succeed }),
+  (storage): typeof storage => ({
+    ...storage,
+    registerReplyHandler: (message) => Effect.andThen(someTurns, storage.registerReplyHandler(message))
+  })
+)
+const callAt = (storage: MessageStorage.MessageStorage["Service"], isShutdown: () => boolean) =>
   Effect.provideService(
     storage.registerReplyHandler(request),
     Sharding,
@@ -47,15 +50,5 @@ it.sim(
       callAt(withRemoteCalls(yield* slowToRegister, calls), () => isShutdown),
       Effect.uninterruptible(stop)
     )
-  }))
-)
-
-it.sim(
-  "the release of a shard ends a call that was just saved",
-  options,
-  rounds(Effect.gen(function*() {
-    const storage = withMovedShards(yield* slowToRegister)
-    yield* storage.saveRequest(request)
-    yield* together(storage.registerReplyHandler(request), storage.unregisterShardReplyHandlers(shardId))
   }))
 )

@@ -2,11 +2,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as ClusterCron from "effect/cluster/ClusterCron"
-import { Persisted, Uninterruptible } from "effect/cluster/ClusterSchema"
+import { Persisted, Uninterruptible, WithTransaction } from "effect/cluster/ClusterSchema"
 import * as Entity from "effect/cluster/Entity"
-import { EntityAddress } from "effect/cluster/EntityAddress"
-import { MessageStorage } from "effect/cluster/MessageStorage"
-import * as ShardId from "effect/cluster/ShardId"
+import type { MessageStorage } from "effect/cluster/MessageStorage"
 import type { Sharding } from "effect/cluster/Sharding"
 import * as Cron from "effect/Cron"
 import * as Effect from "effect/Effect"
@@ -287,19 +285,28 @@ describe("ClusterStorage", () => {
     })
   }
 
-  story("keeps the first run of a cron job, which each start of the job repeats", () => {
+  story("runs a cron job once each time, also if its earlier runs were evicted", () => {
+    const times: Array<number> = []
+    const execute = Effect.map(ClusterCron.CurrentScheduledTime, (time) => void times.push(time.epochMilliseconds))
     const cron = Cron.parseUnsafe("*/20 * * * * *")
-    const address = { shardId: ShardId.make("default", 1), entityType: "ClusterCron/Report", entityId: "initial" }
     const tell = Effect.gen(function*() {
-      yield* Effect.andThen(Effect.sleep("30 seconds"), churn)
-      const first = { address: Schema.decodeSync(EntityAddress)(address), tag: "run", id: "" }
-      expect((yield* (yield* MessageStorage).requestIdForPrimaryKey(first))._tag).toBe("Some")
+      yield* Effect.all([Effect.sleep("30 seconds"), churn, Effect.sleep("40 seconds")])
+      expect(times.slice(0, 3)).toEqual([20_000, 40_000, 60_000])
     })
     return [
-      ClusterCron.make({ name: "Report", cron, execute: Effect.void, calculateNextRunFromPrevious: true }),
+      ClusterCron.make({ name: "Report", cron, execute, calculateNextRunFromPrevious: true }),
       tell,
       smallReserve()
     ]
+  })
+
+  story("refuses a request that needs a transaction, with the remedy", () => {
+    const Bank = Entity.make("Bank", [Rpc.make("Pay").annotate(Persisted, true).annotate(WithTransaction, true)])
+    const tell = Effect.gen(function*() {
+      const exit = yield* Effect.exit((yield* Bank.client)("one").Pay())
+      expect(errorOf(exit)).toMatch(/no transactions.*Pay of Bank. Remove the annotation WithTransaction/)
+    })
+    return [Bank.toLayer({ Pay: () => Effect.void }), tell]
   })
 
   for (const seed of [3, ...inSoak(4)]) {

@@ -36,7 +36,7 @@ const Question = Rpc.make("Question", { payload: { text: Schema.String }, succes
 /** A count is answered in chunks. */
 const Count = Rpc.make("Count", {
   payload: { to: Schema.Int },
-  success: RpcSchema.Stream({ success: Schema.Int, failure: Schema.Never }),
+  success: RpcSchema.Stream(Schema.Int, Schema.Never),
   primaryKey: ({ to }) => String(to)
 })
 
@@ -47,7 +47,7 @@ const sender = (rpc: AnyRpc) => (payload: unknown, to: { readonly entity?: strin
   Effect.map(Snowflake.Generator, (ids): Sent =>
     new Message.OutgoingRequest({
       envelope: Envelope.makeRequest<AnyRpc>({
-        requestId: ids.unsafeNext(),
+        requestId: ids.nextUnsafe(),
         address: makeAddress({
           shardId: ShardId.make("default", to.shard ?? 1),
           entityType: EntityType.EntityType.make("Shop"),
@@ -59,6 +59,7 @@ const sender = (rpc: AnyRpc) => (payload: unknown, to: { readonly entity?: strin
       }),
       context: Context.empty() as Context.Context<never>,
       rpc,
+      annotations: rpc.annotations,
       lastReceivedReply: Option.none(),
       respond: () => Effect.void
     }))
@@ -72,7 +73,7 @@ export const count = (to: number) => sender(Count as unknown as AnyRpc)(Count.pa
 const reply = (request: Sent, of: (id: Snowflake.Snowflake) => Reply.Reply<AnyRpc>) =>
   Effect.map(
     Snowflake.Generator,
-    (ids) => new Reply.ReplyWithContext({ reply: of(ids.unsafeNext()), context: request.context, rpc: request.rpc })
+    (ids) => new Reply.ReplyWithContext({ reply: of(ids.nextUnsafe()), context: request.context, rpc: request.rpc })
   )
 
 export const answer = (request: Sent, value?: number) =>
@@ -91,7 +92,7 @@ export const acknowledge = (request: Sent, { reply }: { readonly reply: Reply.Re
   Effect.map(Snowflake.Generator, (ids) =>
     new Message.OutgoingEnvelope({
       envelope: new Envelope.AckChunk({
-        id: ids.unsafeNext(),
+        id: ids.nextUnsafe(),
         address: request.envelope.address,
         requestId: request.envelope.requestId,
         replyId: reply.id
@@ -104,7 +105,7 @@ export const interrupt = ({ envelope: { address, requestId }, rpc }: Sent) =>
     Snowflake.Generator,
     (ids) =>
       new Message.OutgoingEnvelope({
-        envelope: new Envelope.Interrupt({ id: ids.unsafeNext(), address, requestId }),
+        envelope: new Envelope.Interrupt({ id: ids.nextUnsafe(), address, requestId }),
         rpc
       })
   )

@@ -27,8 +27,6 @@ import * as Choice from "synod/core/Choice"
 import * as ActorEntity from "synod/durable/ActorEntity"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import { Consensus } from "synod/services/ReplicatedStateMachine"
-import * as OldEffect from "../../old/Effect.js"
-import * as OldExit from "../../old/Exit.js"
 import { soleConsensus } from "../soleConsensus.js"
 
 /** A step of a workflow. `size` is the length of its result. */
@@ -53,8 +51,10 @@ export interface Plan {
 export const generate = (seed: number, sizes: ReadonlyArray<number>): Plan => {
   const choice = Choice.random(seed)
   const pick = <const A>(all: ReadonlyArray<A>) => all[choice.below(all.length, "pick")]!
-  // the package resumes only the first parent of a child, so a child of several parents does not wait
-  const workflows: Record<string, ReadonlyArray<Step>> = { shared: [{ kind: "activity", size: 10 }] }
+  // this child waits, and then resumes all its parents
+  const workflows: Record<string, ReadonlyArray<Step>> = {
+    shared: [{ kind: "activity", size: 10 }, { kind: "clock", size: 0 }]
+  }
   const workflow = (id: string, depth: number): string => {
     workflows[id] = Array.from({ length: depth === 0 ? 4 : 2 }, (_, index): Step => {
       const kind = pick(["activity", "retry", "charge", "clock", "signal", "early signal", "child", "detached child"])
@@ -129,7 +129,7 @@ const applicationOf = (plan: Plan, record: (effect: string) => void, onWait: (id
     Job.toLayer(({ id }) =>
       Effect.forEach(plan.workflows[id]!, (step, index) => run(id, step, index)).pipe(
         Effect.map((results) => results.map(summary).join()),
-        Effect.tap(() => record(`${id} ended`)),
+        Effect.tap(Effect.sync(() => record(`${id} ended`))),
         Effect.orDie
       )
     ),
@@ -166,10 +166,10 @@ export const nodeOf = <E>(
 
 /** A full storage may refuse new work, and its sender then tries again. */
 const admitted = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
-  OldEffect.unsandbox(Effect.retry(Effect.sandbox(effect), {
+  Effect.retry(Effect.sandbox(effect), {
     schedule: Schedule.spaced(100),
-    while: (cause) => /and the limit is \d+ \(maxBytes/.test(Cause.pretty(cause, { renderErrorCause: true }))
-  }))
+    while: (cause) => /and the limit is \d+ \(maxBytes/.test(Cause.pretty(cause))
+  }).pipe(Effect.catch(Effect.failCause))
 
 const send = ({ kind, size }: Call, name: string) =>
   Effect.gen(function*() {
@@ -182,8 +182,7 @@ const send = ({ kind, size }: Call, name: string) =>
 /** Runs a plan on a runner, from a client at another node. Returns the results, and how often each effect happened. */
 export const execute = <E>(
   plan: Plan,
-  storageAt: (node: "runner" | "client") => Layer.Layer<MessageStorage, E, ShardingConfig.ShardingConfig>,
-  streamsAt: "runner" | "client" = "client"
+  storageAt: (node: "runner" | "client") => Layer.Layer<MessageStorage, E, ShardingConfig.ShardingConfig>
 ) =>
   Effect.gen(function*() {
     const effects: Record<string, number> = {}
@@ -206,12 +205,8 @@ export const execute = <E>(
       )
     const all = { concurrency: "unbounded" } as const
     const outcome = <E, R>(effect: Effect.Effect<string, E, R>) =>
-      Effect.map(Effect.exit(admitted(effect)), OldExit.getOrElse((cause) => `failed: ${Cause.pretty(cause)}`))
-    const called = (call: Call, index: number) =>
-      Effect.provide(
-        outcome(send(call, `call ${index}`)),
-        call.kind === "Count" && streamsAt === "runner" ? runner : client
-      )
+      Effect.catchCause(admitted(effect), (cause) => Effect.succeed(`failed: ${Cause.pretty(cause)}`))
+    const called = (call: Call, index: number) => outcome(send(call, `call ${index}`))
     const { calls, workflows } = yield* Effect.andThen(
       Effect.all(signals("early signal")),
       Effect.all({

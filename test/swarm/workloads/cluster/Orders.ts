@@ -162,7 +162,7 @@ export class Orders {
     const call = Effect.flatMap(Shop.client, (shop) => shop(sent.id).Order({ name: sent.name, text: sent.text }))
     const judged = Effect.map(call, (answer) => this.judge(sent, answer))
     const isExpected = (text: string) =>
-      (sent.crashes && text.includes("ActorTerminated")) || (sent.isCancelled === true && text.includes("Interrupted"))
+      (sent.crashes && text.includes("ActorTerminated")) || (sent.isCancelled === true && text.includes("interrupted"))
     return Effect.onInterrupt(
       attempt(this.run, sent.name, judged, isExpected),
       () => Effect.sync(() => sent.isCancelled = true)
@@ -196,7 +196,7 @@ export class Orders {
   readonly count = (draws: Draws) => {
     const to = draws.between(1, 3)
     const numbers = Effect.flatMap(Counter.client, (counter) => Stream.runCollect(counter("c").Count({ to })))
-    // the package repeats a chunk whose acknowledgement is not stored yet
+    // Effect repeats a chunk whose acknowledgement is not stored yet
     const judged = Effect.map(numbers, (all) => {
       const found = [...new Set(all)].join()
       if (found !== [1, 2, 3].slice(0, to).join()) this.run.violation("a stream has no gap", `${found} of ${to}`)

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import { maxDrift } from "../../foundations/algorithms.js"
 import type { Run } from "../../Workload.js"
 
-type Storage = RunnerStorage["Type"]
+type Storage = RunnerStorage["Service"]
 
 export const rareEvents = ["a shard is released", "a lease runs out"]
 
@@ -31,10 +31,15 @@ export class Shards {
       (address, wanted) =>
         Effect.suspend(() => {
           const [until, before] = [now() + this.leaseMillis * (1 - maxDrift), releases]
-          return Effect.tap(call(address, wanted), (shards) => {
+          return Effect.map(call(address, wanted), (shards) => {
             if (releases === before && now() < until) shards.forEach((shard) => onLease(shard.toString(), until))
+            return shards
           })
         })
+    const renew = leasing(storage.refresh, (shard, until) => {
+      const holder = holders.get(shard)
+      if (holder?.node === node) holder.until = Math.max(until, holder.until)
+    })
     return {
       ...storage,
       acquire: leasing(storage.acquire, (shard, until) => {
@@ -45,10 +50,9 @@ export class Shards {
         if (now() >= last.until) return count("cluster: a lease runs out")
         violation("one runner for each shard", `${node} has ${shard}, and ${last.node} has it until ${last.until}`)
       }),
-      refresh: leasing(storage.refresh, (shard, until) => {
-        const holder = holders.get(shard)
-        if (holder?.node === node) holder.until = Math.max(until, holder.until)
-      }),
+      // without a heartbeat it only asks, and renews no lease
+      refresh: (address, shards, options) =>
+        options?.heartbeat === false ? storage.refresh(address, shards, options) : renew(address, shards),
       release: (address, shard) => Effect.andThen(release(shard.toString()), storage.release(address, shard)),
       releaseAll: (address) => Effect.andThen(release(), storage.releaseAll(address))
     }

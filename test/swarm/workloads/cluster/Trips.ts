@@ -79,7 +79,7 @@ export class Trips {
   }
 
   private approve(id: string, progress: Progress) {
-    const signal = { workflowName: Trip.name, executionId: id, deferredName: Approval.name, exit: Exit.void }
+    const signal = { workflowName: Trip._tag, executionId: id, deferredName: Approval.name, exit: Exit.void }
     const call = Effect.flatMap(WorkflowEngine, (engine) => engine.deferredDone(Approval, signal))
     return attempt(
       this.run,

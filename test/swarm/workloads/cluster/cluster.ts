@@ -1,10 +1,10 @@
 /**
- * An application of `@effect/cluster` on `ClusterStorage`, with a runner at each member. `Shards`, `Orders` and `Trips`
- * have its laws. The command line contains these packages, so it needs none of the optional peers.
+ * An application of Effect Cluster on `ClusterStorage`, with a runner at each member. `Shards`, `Orders` and `Trips`
+ * have its laws.
  */
 import { RunnerAddress } from "effect/cluster/RunnerAddress"
 import { RunnerStorage } from "effect/cluster/RunnerStorage"
-import { Sharding } from "effect/cluster/Sharding"
+import type { Sharding } from "effect/cluster/Sharding"
 import * as ShardingConfig from "effect/cluster/ShardingConfig"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -16,7 +16,6 @@ import type { At, Run, Workload } from "../../Workload.js"
 import { callers } from "../callers.js"
 import { atEachMember } from "../clients.js"
 import { drawStore } from "../durable/stores.js"
-import { expectingLogs } from "../expectedLogs.js"
 import * as Calls from "./calls.js"
 import { makeConnections } from "./connections.js"
 import * as Orders from "./Orders.js"
@@ -25,27 +24,6 @@ import * as Trips from "./Trips.js"
 
 type Runner = Sharding | WorkflowEngine
 type Operation = (draws: Draws) => Effect.Effect<unknown, never, Runner>
-
-/**
- * Defects of the package, after which it continues: it cannot send a cancellation, reads before its own start has ended,
- * or finds no runner after a failed read.
- */
-const harmlessDefects =
-  /unhandled error: (EntityNotAssignedToRunner|RunnerUnavailable)|before initialization|reading 'nodes'/
-
-/** The package does not wait for the entities of a shard that it was giving up. They are a leak only after this time. */
-const makeLingering = (millis: number) => {
-  let entities = 0
-  const count = Effect.acquireRelease(Effect.sync(() => entities++), () => Effect.sync(() => entities--))
-  const linger = Effect.repeat(Effect.sleep(100), { while: () => entities > 0, times: Math.ceil(millis / 100) })
-  return {
-    counting: (sharding: Sharding["Type"]): Sharding["Type"] => ({
-      ...sharding,
-      registerEntity: (entity, build, options) => sharding.registerEntity(entity, Effect.andThen(count, build), options)
-    }),
-    layer: Layer.effectDiscard(Effect.addFinalizer(() => entities > 0 ? linger : Effect.void))
-  }
-}
 
 const portOf = (node: string): number => Number.parseInt(node, 36)
 
@@ -64,7 +42,7 @@ export const cluster: Workload = {
   rareEvents: [Calls, Orders, Shards, Trips].flatMap(({ rareEvents }) => rareEvents.map((one) => `cluster: ${one}`)),
   service: "durable actors",
   quotaBytes: 40_000,
-  // the package has pauses of a second
+  // Effect Cluster has pauses of a second
   fits: ({ tempo }) => tempo >= 300,
   draw: (run, use) =>
     Effect.sync(() => {
@@ -87,16 +65,12 @@ export const cluster: Workload = {
       return use<Runner>({
         layer: ({ node }) => {
           const runnerAddress = Option.some(RunnerAddress.make({ host: node, port: portOf(node) }))
-          const lingering = makeLingering(config.entityTerminationTimeout + 5_000)
           return application.pipe(
             Layer.merge(storeOf === undefined ? Layer.empty : Layer.provide(orders.durableLayer(), storeOf(node))),
-            Layer.updateService(Sharding, lingering.counting),
             (entities) => Layer.provideMerge(entities, shardingAt(portOf(node))),
             Layer.updateService(RunnerStorage, (storage) => shards.judged(node, storage)),
             Layer.provide(ClusterStorage.layer({ maxBytes })),
-            Layer.provide(ShardingConfig.layer({ ...config, runnerAddress })),
-            Layer.provide(expectingLogs(run, harmlessDefects)),
-            Layer.provide(lingering.layer)
+            Layer.provide(ShardingConfig.layer({ ...config, runnerAddress }))
           )
         },
         clients: (at) => clients(run, at, [["stored requests", orders.order], ...operations]),
@@ -118,11 +92,8 @@ const clients = (run: Run, at: At<Runner>, operations: ReadonlyArray<readonly [f
     run.tell(`${node} calls: ${feature}`)
     return Effect.raceFirst(
       Effect.tap(
-        at(
-          node,
-          Effect.provide(Effect.suspend(() => operation(draws)), expectingLogs(run, harmlessDefects))
-        ),
-        () => run.tell(`${node} has called: ${feature}`)
+        at(node, Effect.suspend(() => operation(draws))),
+        Effect.sync(() => run.tell(`${node} has called: ${feature}`))
       ),
       removal
     )
