@@ -111,13 +111,15 @@ const drawOptions = (draws: Draws, tempo: number, abuse: Abuse | Incident | unde
   const small = (feature: string, least: number, most: number) => allows(feature) ? draws.size(least, most) : undefined
   const narrow = (feature: string, least: number, most: number) =>
     abuse === undefined ? small(feature, least, most) : undefined
+  // in a run of days, the default limits of time are shorter than the waits of well-behaved handlers and jobs
+  const ifLong = (limit: number) => tempo >= minute ? limit : undefined
   return {
     timeout: tempo * draws.size(abuse === undefined ? 3 : 14, 40),
     keyLifetime: small("short keys", 4 * tempo, 60 * tempo) ?? day,
     lostAfter: 4 * tempo,
     sessionLifetime: small("short sessions", tempo / 2, 4 * tempo) ?? 12 * tempo,
-    // in a run of days, the default is shorter than the waits of well-behaved handlers
-    stepTimeout: small("step timeout", 3 * tempo, 12 * tempo) ?? (tempo >= minute ? 12 * tempo : undefined),
+    stepTimeout: small("step timeout", 3 * tempo, 12 * tempo) ?? ifLong(12 * tempo),
+    jobTimeout: ifLong(150 * tempo),
     warnAfter: small("early warnings", tempo, 3 * tempo),
     handoverTimeout: draws.size(1, 3 * tempo),
     sleepAfter: small("sleep", 1, 4 * tempo),

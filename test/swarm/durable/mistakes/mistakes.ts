@@ -272,8 +272,8 @@ class Trial implements Load {
     ])
   }
 
-  private describe(workflow: { readonly name: string }, id: string) {
-    return this.insist(ActorWorkflows.describe(workflow.name, id))
+  private describe(workflow: { readonly _tag: string }, id: string) {
+    return this.insist(ActorWorkflows.describe(workflow._tag, id))
   }
 
   private count(event: typeof events[number]): undefined {
