@@ -111,7 +111,7 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
         )
         const before = yield* rows
         const [store] = yield* Effect.all([open(), open(), open()], { concurrency: 3 })
-        expect([yield* version, yield* rows]).toEqual([2, before])
+        expect([yield* version, yield* rows]).toEqual([3, before])
         expect(before.length).toBeGreaterThan(10)
 
         const view = yield* store.coordinate([], [])
@@ -205,7 +205,7 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
         yield* Fiber.join(migration)
         yield* blocker("ROLLBACK")
         expect(dump()).toBe(before)
-        expect(yield* Effect.andThen(migrate, version)).toBe(2)
+        expect(yield* Effect.andThen(migrate, version)).toBe(3)
       })
   )
 

@@ -13,7 +13,8 @@ const emptyFolder = Effect.acquireRelease(
   (folder) => Effect.sync(() => rmSync(folder, { recursive: true, force: true }))
 )
 
-const folderOf = (version: string) => Effect.tap(emptyFolder, (folder) => unpackData(version, folder))
+const folderOf = (version: string) =>
+  Effect.tap(emptyFolder, (folder) => Effect.sync(() => unpackData(version, folder)))
 
 it("there is a released version", () => expect(versions).toContain("7ab07b2"))
 

@@ -1,5 +1,5 @@
 /**
- * The executions that a killed host of 0.9.0 has left, in each edition. "is a mark" had ended eight days before. "has an early
+ * The executions that a killed host of 0.9.0 has left, on Effect 3 and on Effect 4. "is a mark" had ended eight days before. "has an early
  * signal" and "is signalled before its start" have got the signal `early`, and the second has not started. The caller has chosen
  * the id "order-17". `attempts` of each store has what `ordersOf` has seen there, and the id of each execution.
  */
@@ -7,15 +7,13 @@ import { Effect } from "effect"
 import { DurableDeferred, WorkflowEngine } from "effect/workflow"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { describe, expect } from "vitest"
 import { deadLetters, together } from "../durable/actors/stage.js"
 import { finish, interrupt, poll, signal, signalOf, start, story } from "../durable/workflows/office.js"
 import { Invoice, Order, ordersOf, Parcel } from "./frozenOrders.js"
 import { thaw } from "./frozenStores.js"
 
-// a host refuses the executions of the other edition
-describe.each([edition])("the executions of 0.9.0 on Effect %i", (writer) => {
+describe.each([3, 4])("the executions of 0.9.0 on Effect %i", (writer) => {
   function* open(office) {
     const earlier = yield* thaw(office, `b86f029/orders-effect${writer}`)
     const seen = []

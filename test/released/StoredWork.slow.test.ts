@@ -58,8 +58,9 @@ describe.each([["0.5.0", "6224560"], ...withQueues])("the executions of %s", (ve
 })
 
 describe.each(withQueues)("a queue of %s", (_, commit) => {
-  const queue = PersistedQueue.make({ name: "items", schema: Schema.Number })
-  const take = (f, options?) => Effect.flatMap(queue, (items) => Effect.timeout(items.take(f, options), "5 minutes"))
+  const queueOf = (options?) => PersistedQueue.make({ name: "items", schema: Schema.Number, ...options })
+  const queue = queueOf()
+  const take = (f, options?) => Effect.flatMap(queueOf(options), (items) => Effect.timeout(items.take(f), "5 minutes"))
   const offer = (n) => Effect.flatMap(queue, (items) => items.offer(n, { id: "new" }))
   const giveUp = (n) => Effect.andThen(offer(n), Effect.flip(take(() => Effect.fail("down"), { maxAttempts: 1 })))
   const open = (office, name) =>

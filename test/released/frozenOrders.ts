@@ -1,6 +1,6 @@
 /**
  * The workflows that have written the stores `b86f029/orders-effect3` and `b86f029/orders-effect4`. Their names, Schemas and
- * keys must stay as they are. Each of them depends on an id or a key that Effect derives, and the editions derive different ones.
+ * keys must stay as they are. Each of them depends on an id or a key that Effect derives, and Effect 3 and 4 derive different ids.
  */
 import { Effect, Schema } from "effect"
 import { Activity, DurableDeferred, DurableQueue, Workflow } from "effect/workflow"

@@ -1,6 +1,5 @@
 /**
- * Stores the items of Effect's `DurableQueue` and `PersistedQueue` in durable actors. On Effect 3 it needs the packages
- * `@effect/workflow` and `@effect/experimental`.
+ * Stores the items of Effect's `DurableQueue` and `PersistedQueue` in durable actors.
  *
  * @since 0.6.0
  */

@@ -1,6 +1,5 @@
 /**
- * Stores the counters of Effect's `RateLimiter` and `DurableRateLimiter` in durable actors, so that all nodes share them. On
- * Effect 3 it needs the packages `@effect/workflow` and `@effect/experimental`.
+ * Stores the counters of Effect's `RateLimiter` in durable actors, so that all nodes share them.
  *
  * @since 0.6.0
  */

@@ -1,6 +1,5 @@
 /**
- * Runs the workflows of Effect on durable actors: `Workflow`, `Activity`, `DurableDeferred` and `DurableClock`. On Effect 3 it
- * needs the package `@effect/workflow`.
+ * Runs the workflows of Effect on durable actors: `Workflow`, `Activity`, `DurableDeferred` and `DurableClock`.
  *
  * @since 0.5.0
  */
@@ -31,7 +30,7 @@ import type { Behavior } from "../actors/internal/types.js"
 import { behaviorOf } from "./internal/behavior.js"
 import { check as checkDeploy, type CheckOptions } from "./internal/deploys/check.js"
 import type { CheckReport } from "./internal/deploys/report.js"
-import { type AnyWorkflow, nameOf, type WorkflowEngine, type WorkflowInstance } from "./internal/effectWorkflows.js"
+import { type AnyWorkflow, type WorkflowEngine, type WorkflowInstance } from "./internal/effectWorkflows.js"
 import * as methods from "./internal/methods.js"
 import { type Options, settingsOf } from "./internal/settings.js"
 
@@ -67,7 +66,7 @@ export const engine = (options: Options = {}): Engine =>
 const operator = Effect.flatMap(DurableActors, (node) => workflowsAt(node, "the application"))
 
 const executionOf = (workflow: AnyWorkflow | string, executionId: string): ExecutionName => (
-  { workflow: typeof workflow === "string" ? workflow : nameOf(workflow), executionId }
+  { workflow: typeof workflow === "string" ? workflow : workflow._tag, executionId }
 )
 
 /**

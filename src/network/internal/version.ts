@@ -1,7 +1,7 @@
 /** The version of the protocol between nodes, on every transport. */
 
 /** Two nodes talk only if their numbers are equal. Raise it with each change to what nodes send each other. */
-export const ownVersion = 8
+export const ownVersion = 9
 
 /** The cause and the remedy for peers that have another number. */
 export const otherVersionAt = (peers: ReadonlyArray<string>): string =>

@@ -10,7 +10,6 @@ import { exactlyOnceOn, sweep } from "synod/durable/inbox/internal/receipts"
 import { receiptTableOf } from "synod/durable/inbox/internal/ReceiptTable"
 import { runningIn } from "synod/durable/inbox/internal/work"
 import * as SqlInbox from "synod/durable/SqlInbox"
-import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { describe, expect, it, onTestFinished } from "vitest"
 import { binaries } from "../../../benchmarks/suites/commit/postgres.js"
 import { call, deadLetters, notes, puppet, work } from "../actors/stage.js"
@@ -536,7 +535,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     expect([await results, logged(/is repeated/)]).toEqual([["ship", "ship"], []])
   })
 
-  it.each(edition === 4 ? ["once", "WithTransaction"] : ["once"])(
+  it.each(["once", "WithTransaction"])(
     "lets %s take a role, and keeps it until the commit",
     async (way) => {
       const { client, counter, host } = await open()
@@ -563,8 +562,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     }
   )
 
-  // Effect 3 has no such annotation
-  it.runIf(edition === 4)("stores the result of an activity with `WithTransaction` beside its change", async () => {
+  it("stores the result of an activity with `WithTransaction` beside its change", async () => {
     const { counter, host, logged } = await open()
     const { annotations } = await transactional()
     let runs = 0

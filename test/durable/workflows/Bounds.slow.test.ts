@@ -87,8 +87,8 @@ story("a signal that could not be read back is refused", function*({ host }) {
   yield* a.run(start())
   const token = yield* DurableDeferred.tokenFromPayload(Amount, { workflow: Job, payload: { id: "a" } })
   const sent = yield* a.run(Effect.exit(DurableDeferred.succeed(Amount, { token, value: NaN })))
-  // Effect 4 has a JSON form of NaN
-  expect([["Failure", "waiting"], ["Success", "succeeded"]]).toContainEqual([sent._tag, yield* statusAfter(a, 500)])
+  // Effect has a JSON form of NaN
+  expect([sent._tag, yield* statusAfter(a, 500)]).toEqual(["Success", "succeeded"])
 })
 
 class Add extends Actor.Message("Add") {}

@@ -92,11 +92,15 @@ const counting = (store) => ({
   ...store,
   // a scrape would otherwise read rows to measure the tables
   sizes: Effect.succeed({}),
-  get: (keys) => Effect.tap(store.get(keys), () => rowsRead += keys.filter(({ table }) => table === "actors").length),
+  get: (keys) =>
+    Effect.tap(
+      store.get(keys),
+      () => Effect.sync(() => rowsRead += keys.filter(({ table }) => table === "actors").length)
+    ),
   scan: (ranges) =>
-    Effect.tap(store.scan(ranges), (pages) => {
+    Effect.tap(store.scan(ranges), (pages) => Effect.sync(() => {
       for (const [i, { rows }] of pages.entries()) if (ranges[i].table === "actors") rowsRead += rows.length
-    })
+    }))
 })
 
 story("one scan reads only the failures, and later counts read nothing", function*({ host, step }) {

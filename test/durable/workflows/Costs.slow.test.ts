@@ -1,8 +1,7 @@
 /** What activities and executions cost, in counts. */
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import { Activity, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
-import * as Fibers from "synod/fibers/Fibers"
 import { expect } from "vitest"
 import { sized } from "../../scale.js"
 import { range, together } from "../actors/stage.js"
@@ -169,7 +168,7 @@ story("a sleeping execution keeps no job, fiber, call or activation", function*(
   const a = yield* host(
     "a",
     body(function*(id) {
-      fibers.push(Fibers.current())
+      fibers.push(Fiber.getCurrent())
       yield* step("one")
       yield* id === "sleeps" ? sleep("night", "70 seconds") : wait("go")
       return yield* step("two")
@@ -179,7 +178,7 @@ story("a sleeping execution keeps no job, fiber, call or activation", function*(
   const { figures } = yield* a.run(DurableActors.DurableActors)
   const held = () => {
     const { awake, calls, jobs } = figures()
-    return { awake, calls, jobs, fibers: fibers.filter((fiber) => Fibers.poll(fiber) === null).length }
+    return { awake, calls, jobs, fibers: fibers.filter((fiber) => fiber.pollUnsafe() === undefined).length }
   }
   yield* a.run(together(["sleeps", "waits"], (id) => start(id)))
   yield* Effect.sleep(500)

@@ -1,17 +1,11 @@
 /** When the application's code fails, hangs or repeats, somebody is told. */
-import { Cause, Effect, Exit, Option, Redacted, Schedule } from "effect"
-import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
-import * as Tracer from "effect/Tracer"
+import { Cause, Effect, Exit, Layer, Logger, Metric, Option, Redacted, References, Schedule, Tracer } from "effect"
 import { Activity, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { details } from "synod/durable/workflows/internal/defects"
 import { detailOfExit, exitOf, failureText, textOfExit } from "synod/durable/workflows/internal/exits"
 import { expect, test } from "vitest"
-import * as OldLogger from "../../old/Logger.js"
-import * as OldMetric from "../../old/Metric.js"
-import * as OldTracer from "../../old/Tracer.js"
 import { operatorAt } from "../actors/operations/operator.js"
 import { range } from "../actors/stage.js"
 import {
@@ -33,14 +27,13 @@ const troubles = (node, list = "stuck") =>
   Effect.map(operatorAt(node).report(), (report) => report[list].map(({ reason }) => reason))
 
 /** Gives a function that reads how much each series of a metric has grown since now. All tests share one registry. */
-const meter = Effect.map(OldMetric.snapshot, (before) => {
+const meter = Effect.map(Metric.snapshot, (before) => {
   const read = (all, name) =>
-    all.filter(({ metricKey }) => metricKey.name === `synod_workflow_${name}`).map(({ metricKey, metricState }) => {
-      const tags = Object.fromEntries(metricKey.tags.map(({ key, value }) => [key, value]))
-      return [[tags.node, tags.workflow, tags.activity, tags.outcome].filter(Boolean).join(" "), metricState.count]
-    })
+    all.filter(({ id }) => id === `synod_workflow_${name}`).map((
+      { attributes: tags, state }
+    ) => [[tags.node, tags.workflow, tags.activity, tags.outcome].filter(Boolean).join(" "), state.count])
   return (name) =>
-    Effect.map(OldMetric.snapshot, (after) => {
+    Effect.map(Metric.snapshot, (after) => {
       const earlier = new Map(read(before, name))
       return Object.fromEntries(
         read(after, name).map(([key, n]) => [key, n - (earlier.get(key) ?? 0)]).filter(([, n]) => n > 0)
@@ -299,18 +292,14 @@ story("the names of activities make a bounded number of series", function*({ hos
 
 story("an execution is one trace across hosts, and its log lines have its key", function*({ start: launch, step }) {
   const [spans, lines, Child] = [[], [], declare("Child")]
-  const tracer = OldTracer.make({
-    span: (name, parent, context) => {
-      const spanId = `span ${spans.length}`
-      const traceId = Option.getOrUndefined(parent)?.traceId ?? spanId
-      const span = { _tag: "Span", name, spanId, traceId, parent, context, sampled: true, status: { _tag: "Started" } }
-      spans.push(span)
-      return { ...span, attribute() {}, event() {}, end() {} }
-    },
-    context: (operation) => operation()
+  const tracer = Tracer.make({
+    span: (options) => {
+      spans.push(new Tracer.NativeSpan(options))
+      return spans.at(-1)
+    }
   })
-  const logger = OldLogger.make(({ annotations, message }) => {
-    if (String(message) === "hello") lines.push(Object.fromEntries(annotations))
+  const logger = Logger.make(({ fiber, message }) => {
+    if (String(message) === "hello") lines.push(fiber.getRef(References.CurrentLogAnnotations))
   })
   const hello = Effect.logWarning("hello")
   const layer = Layer.merge(

@@ -3,7 +3,6 @@ import { Effect } from "effect"
 import { Activity } from "effect/workflow"
 import { DurableActor, DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { actorIdOf } from "synod/durable/workflows/internal/execution/data"
 import { Execution } from "synod/durable/workflows/internal/execution/declaration"
 import { expect } from "vitest"
@@ -27,18 +26,15 @@ const guards = {
     cause: /the activity trip has run with Workflow.withCompensation/,
     flow: ({ step, undoable }) => Effect.andThen(rest, step("trip", undoable("hotel")))
   },
-  // Effect 3 shows no key to an engine
-  ...edition === 4 && {
-    "a shared key": {
-      cause: /"ann" and "bob" both derive/,
-      flow: ({ step }) => Effect.all([step("ann", key), rest, step("bob", key)])
-    },
-    "the key of an undone step": {
-      cause: /"refund" has run after the failure/,
-      flow: ({ step }) => {
-        const ship = Effect.tapError(step("ship", failsOnce), () => Effect.andThen(step("refund"), rest))
-        return Activity.retry(Effect.andThen(step("charge", key), ship), { times: 1 })
-      }
+  "a shared key": {
+    cause: /"ann" and "bob" both derive/,
+    flow: ({ step }) => Effect.all([step("ann", key), rest, step("bob", key)])
+  },
+  "the key of an undone step": {
+    cause: /"refund" has run after the failure/,
+    flow: ({ step }) => {
+      const ship = Effect.tapError(step("ship", failsOnce), () => Effect.andThen(step("refund"), rest))
+      return Activity.retry(Effect.andThen(step("charge", key), ship), { times: 1 })
     }
   }
 }

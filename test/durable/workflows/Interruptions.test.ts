@@ -126,7 +126,7 @@ story(
     ])
     yield* a.run(start())
     yield* Effect.delay(a.run(interrupt("x", Child)), 300)
-    // Effect 4 turns the child's interruption into a defect of the parent, which holds it
+    // Effect turns the child's interruption into a defect of the parent, which holds it
     expect([["interrupted", "interrupted"], ["running", "waiting"]])
       .toContainEqual([yield* statusAfter(a, 500), yield* statusAfter(a, 1, "y", Child)])
   },

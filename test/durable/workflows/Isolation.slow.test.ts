@@ -1,10 +1,9 @@
 /** An activity has a fiber and a Scope of its own. */
 import { it } from "@effect/vitest"
-import { Config, ConfigProvider, Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Schema } from "effect"
 import { Activity } from "effect/workflow"
 import { AsyncLocalStorage } from "node:async_hooks"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { expect } from "vitest"
 import { expectOwnContexts } from "../../embedding/requests.js"
 import { alone } from "../actors/bank.js"
@@ -72,20 +71,3 @@ it.live("callers keep their AsyncLocalStorage while they wait for their results"
     Layer.provideMerge(layer, alone([ActorWorkflows.engine()]))
   )
 })
-
-// Effect 4 has no such function
-if (edition === 3) {
-  story("a setting for its Scope reaches neither the body nor the next one", function*({ host }) {
-    const tenant = Effect.orDie(Config.withDefault(Config.String("TENANT_OF_A_TEST"), "none"))
-    const setting = Effect.withConfigProviderScoped(ConfigProvider.fromJson({ TENANT_OF_A_TEST: "ann" }))
-    const activity = (name, execute) => Activity.make({ name, success: Schema.String, execute })
-    const a = yield* host(
-      "a",
-      body(function*() {
-        return [yield* activity("one", Effect.andThen(setting, tenant)), yield* tenant, yield* activity("two", tenant)]
-          .join()
-      })
-    )
-    expect(yield* a.run(finish())).toBe("ann,none,none")
-  })
-}

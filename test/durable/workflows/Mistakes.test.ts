@@ -3,7 +3,6 @@ import { Effect, Schedule, Schema } from "effect"
 import { Activity, DurableQueue, Workflow } from "effect/workflow"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { edition } from "synod/durable/workflows/internal/effectWorkflows"
 import { describe, expect } from "vitest"
 import { body, finish, Job, sleep, start, stateOf, story } from "./office.js"
 
@@ -67,115 +66,113 @@ story("a second use of a queue item gets the first result", function*({ host, lo
   expect([yield* a.run(finish()), log]).toEqual(["ann,bob,ann", ["ann", "bob"]])
 })
 
-// Effect 3 shows an engine neither the argument of a key nor the key
-if (edition === 4) {
-  describe("an idempotency key", () => {
-    const key = Activity.idempotencyKey("pay")
-    const payAll = (pay) => Job.toLayer(() => Effect.map(Effect.forEach(["ann", "bob"], pay), String))
+describe("an idempotency key", () => {
+  const key = Activity.idempotencyKey("pay")
+  const payAll = (pay) => Job.toLayer(() => Effect.map(Effect.forEach(["ann", "bob"], pay), String))
 
-    for (const [when, pause] of [["in one run", Effect.void], ["across a replay", rest]]) {
-      story(`is refused to a second activity ${when}`, function*({ host, step }) {
-        const paid = []
-        const pay = (one) => step(`pay ${one}`, Effect.map(key, () => paid.push(one)))
-        const a = yield* host("a", payAll((one) => Effect.tap(pay(one), pause)))
-        const { detail, status } = yield* settled(a)
-        expect([status, paid]).toEqual(["blocked", ["ann"]])
-        expect(detail).toContain(`the activities "pay ann" and "pay bob" both derive the idempotency key "pay"`)
-        expect(yield* a.run(Effect.andThen(force, finish()))).toBe("pay ann,pay bob")
-      }, { crashes: true })
-    }
-
-    story("is refused to each further round of the body, until that is forced", function*({ host, log, step }) {
-      const payments = Effect.forEach(["ann", "bob", "eve"], (one) => Effect.andThen(key, step(one)))
-      const a = yield* host("a", Job.toLayer(() => Effect.map(payments, String)))
-      for (const paid of [["ann"], ["ann", "bob"]]) {
-        const { detail, status } = yield* settled(a)
-        expect([status, log]).toEqual(["blocked", paid])
-        expect(detail).toContain("rounds of the body or its compensations derive the idempotency key")
-        yield* a.run(force)
-      }
-      expect(yield* a.run(finish())).toBe("ann,bob,eve")
+  for (const [when, pause] of [["in one run", Effect.void], ["across a replay", rest]]) {
+    story(`is refused to a second activity ${when}`, function*({ host, step }) {
+      const paid = []
+      const pay = (one) => step(`pay ${one}`, Effect.map(key, () => paid.push(one)))
+      const a = yield* host("a", payAll((one) => Effect.tap(pay(one), pause)))
+      const { detail, status } = yield* settled(a)
+      expect([status, paid]).toEqual(["blocked", ["ann"]])
+      expect(detail).toContain(`the activities "pay ann" and "pay bob" both derive the idempotency key "pay"`)
+      expect(yield* a.run(Effect.andThen(force, finish()))).toBe("pay ann,pay bob")
     }, { crashes: true })
+  }
 
-    const firsts = {
-      "the body": () => key,
-      "an activity that has failed": (step) => Effect.ignore(step("ann", Effect.andThen(key, Effect.fail("no"))))
+  story("is refused to each further round of the body, until that is forced", function*({ host, log, step }) {
+    const payments = Effect.forEach(["ann", "bob", "eve"], (one) => Effect.andThen(key, step(one)))
+    const a = yield* host("a", Job.toLayer(() => Effect.map(payments, String)))
+    for (const paid of [["ann"], ["ann", "bob"]]) {
+      const { detail, status } = yield* settled(a)
+      expect([status, log]).toEqual(["blocked", paid])
+      expect(detail).toContain("rounds of the body or its compensations derive the idempotency key")
+      yield* a.run(force)
     }
-    for (const [name, first] of Object.entries(firsts)) {
-      story(`of ${name} is refused to an activity`, function*({ host, step }) {
-        const a = yield* host("a", Job.toLayer(() => Effect.andThen(first(step), step("bob", key))))
-        expect((yield* settled(a)).detail).toContain(`"bob" both derive`)
-      }, { crashes: true })
-    }
+    expect(yield* a.run(finish())).toBe("ann,bob,eve")
+  }, { crashes: true })
 
-    story("is refused to a loop inside one activity", function*({ host, step }) {
-      const a = yield* host("a", Job.toLayer(() => step("all", Effect.forEach(["ann", "bob"], () => key))))
-      expect((yield* settled(a)).detail).toContain(`rounds of the activity "all" derive`)
+  const firsts = {
+    "the body": () => key,
+    "an activity that has failed": (step) => Effect.ignore(step("ann", Effect.andThen(key, Effect.fail("no"))))
+  }
+  for (const [name, first] of Object.entries(firsts)) {
+    story(`of ${name} is refused to an activity`, function*({ host, step }) {
+      const a = yield* host("a", Job.toLayer(() => Effect.andThen(first(step), step("bob", key))))
+      expect((yield* settled(a)).detail).toContain(`"bob" both derive`)
     }, { crashes: true })
+  }
 
-    const refunds = {
-      "each refund of a loop": [(step) => step("charge"), (step) => Effect.andThen(key, step("refund"))],
-      "the refund of its charge": [(step) => step("charge", key), (step) => step("refund", key)],
-      "the code of a compensation": [(step) => step("charge", key), (step) => Effect.andThen(key, step("refund"))]
-    }
-    for (const [name, [charge, refund]] of Object.entries(refunds)) {
-      story(`is refused to ${name}`, function*({ host, step }) {
-        const one = Effect.suspend(() => Job.withCompensation(charge(step), () => Effect.ignore(refund(step))))
-        const a = yield* host("a", Job.toLayer(() => Effect.andThen(Effect.all([one, one]), Effect.fail("no"))))
-        expect((yield* settled(a)).detail).toContain(`derive the idempotency key "pay"`)
-      }, { crashes: true })
-    }
+  story("is refused to a loop inside one activity", function*({ host, step }) {
+    const a = yield* host("a", Job.toLayer(() => step("all", Effect.forEach(["ann", "bob"], () => key))))
+    expect((yield* settled(a)).detail).toContain(`rounds of the activity "all" derive`)
+  }, { crashes: true })
 
-    /** Charges, and ships at the second attempt. `rest` gets the shipment. */
-    const saga = ({ log, step }, rest, retry = Activity.retry({ times: 1 }), charge: Effect.Effect<unknown> = key) => {
-      const ship = step(
-        "ship",
-        Effect.suspend(() => log.indexOf("ship") < log.length - 1 ? Effect.void : Effect.fail("no"))
-      )
-      return Job.toLayer(() => retry(Effect.andThen(step("charge", charge), rest(ship))))
-    }
-    const refunding = ({ step }) => Effect.tapError(() => Effect.andThen(step("refund"), rest))
-
-    const retries = { "Activity.retry": Activity.retry({ times: 1 }), "Effect.retry": Effect.retry(Schedule.recurs(1)) }
-    for (const [name, retry] of Object.entries(retries)) {
-      story(`is refused to ${name} after an error handler has run an activity`, function*(office) {
-        const a = yield* office.host("a", saga(office, refunding(office), retry))
-        const { detail, status } = yield* settled(a)
-        expect([status, office.log]).toEqual(["blocked", ["charge", "ship", "refund", "charge"]])
-        expect(detail).toMatch(/"charge" .* key "pay".* "refund" .*includeAttempt/)
-        expect(yield* a.run(Effect.andThen(force, finish()))).toBe("ship")
-      }, { crashes: true })
-    }
-
-    story("is new with includeAttempt, also if that attempt runs twice", function*(office) {
-      const keys = []
-      const charge = Effect.flatMap(
-        Activity.idempotencyKey("pay", { includeAttempt: true }),
-        (one) => keys.push(one) === 2 ? Effect.andThen(office.step("inner"), Effect.die("reset")) : Effect.void
-      )
-      const a = yield* office.host("a", saga(office, refunding(office), undefined, charge))
-      expect([(yield* settled(a)).status, keys.length, new Set(keys).size]).toEqual(["succeeded", 3, 2])
+  const refunds = {
+    "each refund of a loop": [(step) => step("charge"), (step) => Effect.andThen(key, step("refund"))],
+    "the refund of its charge": [(step) => step("charge", key), (step) => step("refund", key)],
+    "the code of a compensation": [(step) => step("charge", key), (step) => Effect.andThen(key, step("refund"))]
+  }
+  for (const [name, [charge, refund]] of Object.entries(refunds)) {
+    story(`is refused to ${name}`, function*({ host, step }) {
+      const one = Effect.suspend(() => Job.withCompensation(charge(step), () => Effect.ignore(refund(step))))
+      const a = yield* host("a", Job.toLayer(() => Effect.andThen(Effect.all([one, one]), Effect.fail("no"))))
+      expect((yield* settled(a)).detail).toContain(`derive the idempotency key "pay"`)
     }, { crashes: true })
+  }
 
-    story("is kept by a retry whose round has only handled an earlier failure", function*(office) {
-      const quote = Effect.catch(office.step("quote", Effect.fail("no")), () => office.step("guess"))
-      const a = yield* office.host("a", saga(office, (ship) => Effect.andThen(quote, ship)))
-      expect((yield* settled(a)).status).toBe("succeeded")
-    })
+  /** Charges, and ships at the second attempt. `rest` gets the shipment. */
+  const saga = ({ log, step }, rest, retry = Activity.retry({ times: 1 }), charge: Effect.Effect<unknown> = key) => {
+    const ship = step(
+      "ship",
+      Effect.suspend(() => log.indexOf("ship") < log.length - 1 ? Effect.void : Effect.fail("no"))
+    )
+    return Job.toLayer(() => retry(Effect.andThen(step("charge", charge), rest(ship))))
+  }
+  const refunding = ({ step }) => Effect.tapError(() => Effect.andThen(step("refund"), rest))
 
-    story("is kept by a retry while another branch works", function*(office) {
-      const beside = Effect.forEach(["x", "y", "z"], (name) => office.step(name, Effect.sleep(300)))
-      const retry = (round) => Effect.tap(Effect.retry(round, Schedule.spaced(2_000)), beside, { concurrent: true })
-      const a = yield* office.host("a", saga(office, (ship) => ship, retry))
-      expect((yield* settled(a)).status).toBe("succeeded")
-    })
+  const retries = { "Activity.retry": Activity.retry({ times: 1 }), "Effect.retry": Effect.retry(Schedule.recurs(1)) }
+  for (const [name, retry] of Object.entries(retries)) {
+    story(`is refused to ${name} after an error handler has run an activity`, function*(office) {
+      const a = yield* office.host("a", saga(office, refunding(office), retry))
+      const { detail, status } = yield* settled(a)
+      expect([status, office.log]).toEqual(["blocked", ["charge", "ship", "refund", "charge"]])
+      expect(detail).toMatch(/"charge" .* key "pay".* "refund" .*includeAttempt/)
+      expect(yield* a.run(Effect.andThen(force, finish()))).toBe("ship")
+    }, { crashes: true })
+  }
 
-    story("is shared with the retries of the body, of an activity and inside it", function*({ host, step }) {
-      const keys = []
-      const once = Effect.retry(Schedule.recurs(1))
-      const charge = step("charge", once(Effect.flatMap(key, (one) => (keys.push(one), Effect.fail("no")))))
-      const a = yield* host("a", Job.toLayer(() => once(Effect.andThen(Activity.idempotencyKey("other"), charge))))
-      expect([yield* a.run(finish()), keys.length, new Set(keys).size]).toEqual(["failed: no", 4, 1])
-    })
+  story("is new with includeAttempt, also if that attempt runs twice", function*(office) {
+    const keys = []
+    const charge = Effect.flatMap(
+      Activity.idempotencyKey("pay", { includeAttempt: true }),
+      (one) => keys.push(one) === 2 ? Effect.andThen(office.step("inner"), Effect.die("reset")) : Effect.void
+    )
+    const a = yield* office.host("a", saga(office, refunding(office), undefined, charge))
+    expect([(yield* settled(a)).status, keys.length, new Set(keys).size]).toEqual(["succeeded", 3, 2])
+  }, { crashes: true })
+
+  story("is kept by a retry whose round has only handled an earlier failure", function*(office) {
+    const quote = Effect.catch(office.step("quote", Effect.fail("no")), () => office.step("guess"))
+    const a = yield* office.host("a", saga(office, (ship) => Effect.andThen(quote, ship)))
+    expect((yield* settled(a)).status).toBe("succeeded")
   })
-}
+
+  story("is kept by a retry while another branch works", function*(office) {
+    const beside = Effect.forEach(["x", "y", "z"], (name) => office.step(name, Effect.sleep(300)))
+    const retry = (round) =>
+      Effect.zipWith(Effect.retry(round, Schedule.spaced(2_000)), beside, (own) => own, { concurrent: true })
+    const a = yield* office.host("a", saga(office, (ship) => ship, retry))
+    expect((yield* settled(a)).status).toBe("succeeded")
+  })
+
+  story("is shared with the retries of the body, of an activity and inside it", function*({ host, step }) {
+    const keys = []
+    const once = Effect.retry(Schedule.recurs(1))
+    const charge = step("charge", once(Effect.flatMap(key, (one) => (keys.push(one), Effect.fail("no")))))
+    const a = yield* host("a", Job.toLayer(() => once(Effect.andThen(Activity.idempotencyKey("other"), charge))))
+    expect([yield* a.run(finish()), keys.length, new Set(keys).size]).toEqual(["failed: no", 4, 1])
+  })
+})

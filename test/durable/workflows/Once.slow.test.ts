@@ -38,8 +38,7 @@ const withDefault = Schema.String.pipe(
 )
 const queueOf = (schema = Schema.String) => PersistedQueue.make({ name: "mails", schema, maxAttempts: 2 })
 const offer = (value, id?, schema?) => Effect.flatMap(queueOf(schema), (queue) => queue.offer(value, { id }))
-const take = (f = Effect.succeed) =>
-  Effect.flatMap(queueOf(), (queue) => queue.take((one) => f(one), { maxAttempts: 2 }))
+const take = (f = Effect.succeed) => Effect.flatMap(queueOf(), (queue) => queue.take((one) => f(one)))
 
 describe("after the default retention", () => {
   const runs = []

@@ -12,7 +12,7 @@ const queueOf = (maxAttempts = 10) => {
   const made = PersistedQueue.make({ name: "items", schema: Schema.Number, maxAttempts })
   return {
     offer: (n, id?) => Effect.flatMap(made, (queue) => queue.offer(n, id === undefined ? undefined : { id })),
-    take: (f = Effect.succeed) => Effect.flatMap(made, (queue) => queue.take((n) => f(n), { maxAttempts }))
+    take: (f = Effect.succeed) => Effect.flatMap(made, (queue) => queue.take((n) => f(n)))
   }
 }
 const { offer, take } = queueOf()
@@ -38,13 +38,15 @@ const wrap = (store) => ({
   commit: (batches) =>
     Effect.tap(
       store.commit(batches),
-      () => void (total.commits += Number(batches.some((one) => one.writes.length > 0)))
+      () => Effect.sync(() => total.commits += Number(batches.some((one) => one.writes.length > 0)))
     ),
-  get: (keys) => Effect.tap(Effect.delay(store.get(keys), 1), () => void countRead(keys.map(({ key }) => key))),
+  get: (keys) =>
+    Effect.tap(Effect.delay(store.get(keys), 1), () => Effect.sync(() => countRead(keys.map(({ key }) => key)))),
   scan: (ranges) =>
     Effect.tap(
       Effect.delay(store.scan(ranges), 1),
-      (pages) => void countRead(pages.flatMap(({ rows }, i) => [ranges[i].after, ...rows.map(([key]) => key)]))
+      (pages) =>
+        Effect.sync(() => countRead(pages.flatMap(({ rows }, i) => [ranges[i].after, ...rows.map(([key]) => key)])))
     )
 })
 

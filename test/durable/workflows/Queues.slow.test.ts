@@ -41,7 +41,7 @@ const queues = (options = {}, engine = {}) => ({ actors: [ActorQueues.store(opti
 
 const plain = PersistedQueue.make({ name: "plain", schema: Schema.String, maxAttempts: 2 })
 const offer = (value, id = value) => Effect.flatMap(plain, (queue) => queue.offer(value, { id }))
-const take = (f = Effect.succeed) => Effect.flatMap(plain, (queue) => queue.take((one) => f(one), { maxAttempts: 2 }))
+const take = (f = Effect.succeed) => Effect.flatMap(plain, (queue) => queue.take((one) => f(one)))
 
 story("items outlast their host, and are taken in the order of their offers", function*({ host, log }) {
   const a = yield* host("a", printing, queues())

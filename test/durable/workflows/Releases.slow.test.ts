@@ -1,36 +1,39 @@
-/** The engine comes and goes with releases, and a store has the workflows of one edition of Effect at a time. */
+/** The engine comes and goes with releases, and follows a release on Effect 3 only when that has stopped. */
 import { Cause, Effect, Fiber, Schema } from "effect"
-import { createHash } from "node:crypto"
 import { Actor, ActorChange, DurableActor, DurableActors } from "synod"
 import { draftOf } from "synod/durable/actors/internal/step/self"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { edition } from "synod/durable/workflows/internal/effectWorkflows"
-import { actorIdOf } from "synod/durable/workflows/internal/execution/data"
-import { editionTag, Execution, Signal, Start } from "synod/durable/workflows/internal/execution/declaration"
+import { Execution, Start } from "synod/durable/workflows/internal/execution/declaration"
+import { executionIdOf, oldIdOf } from "synod/durable/workflows/internal/execution/ids"
 import { digestOf } from "synod/durable/workflows/internal/payloads"
 import { expect, it } from "vitest"
 import { ask } from "../actors/bank.js"
 import { deadLetters, puppet, range, together } from "../actors/stage.js"
 import { body, capturing, declare, finish, Job, sleep, start, stateOf, story, wait } from "./office.js"
 
-const other = 7 - edition
 const Notes = puppet("Notes")
 
-/** The engine as the other edition declares it. Each execution succeeds at once, and after a minute leaves only `mark`. */
+/** The engine as 0.9.0 declares it on Effect 3. Each execution succeeds at once, and after a minute leaves only `mark`. */
 const foreignEngine = (mark?) => {
-  class Marker extends Actor.Message(`OnEffect${other}`) {}
+  class Marker extends Actor.Message("OnEffect3") {}
   const own = ActorWorkflows.engine().declared
-  const swap = (classes) => classes?.map((one) => one._tag === editionTag ? Marker : one)
+  const swap = (classes) => classes?.map((one) => one._tag === "OnEffect4" ? Marker : one)
   const declared = { ...own, messages: swap(own.messages), private: swap(own.private) }
   const all = [...declared.messages, ...declared.private ?? []]
   const Expire = all.find(({ _tag }) => _tag === "Expire")
   return DurableActor.make(own.name, declared).on((self) => ({
     ...Object.fromEntries(all.map(({ _tag }) => [_tag, () => Effect.die("unexpected")])),
-    Start: (state) => {
+    Start: (state, { payload }) => {
       self.remind("expire", { after: "1 minute" }, new Expire())
       self.publish("end")
       const summary = { status: "succeeded", exit: "{}", event: 0 }
-      return Actor.reply(summary, { ...state, status: "succeeded", version: 1, edition: other })
+      return Actor.reply(summary, {
+        ...state,
+        status: "succeeded",
+        version: 1,
+        edition: 3,
+        key: JSON.parse(payload).id
+      })
     },
     Expire: (state) => {
       if (mark !== undefined) draftOf(self).row = { ...draftOf(self).row, mark }
@@ -40,36 +43,24 @@ const foreignEngine = (mark?) => {
   }), { Run: () => Effect.void })
 }
 
-const startOf = (given) => new Start({ version: 1, edition: given, payload: "{}", parent: null })
-const cause = new RegExp(
-  `run on Effect ${other}, and this release runs on Effect ${edition}.*execute twice.*\\s+Stay on`
-)
+const startOf = (id) => new Start({ version: 1, edition: 3, payload: JSON.stringify({ id }), parent: null })
+const cause = /run on Effect 3, and this release runs on Effect 4.*cannot run side by side/
 const refusalOf = (started) => Effect.map(Effect.flip(started), ({ message }) => message)
 const quick = Job.toLayer(({ id }) => Effect.succeed(id))
 
-story("the other edition is refused while an execution is retained, and admitted after it", function*(office) {
-  const { caller, host, start: startNode } = office
+story("more executions of Effect 3 than one batch holds all get their new ids", function*(office) {
   const Foreign = foreignEngine()
-  const foreign = DurableActors.layer([Foreign])
-  const a = yield* startNode("a", foreign)
-  yield* a.run(ask(Foreign, "Job/1", startOf(other)))
+  const keys = range(300).map(String)
+  const a = yield* office.start("a", DurableActors.layer([Foreign]))
+  yield* a.run(together(keys, (key) => ask(Foreign, `Job/${oldIdOf("Job", key)}`, startOf(key))))
   yield* a.stop
-  for (const node of [host("b", quick), caller("c")]) {
-    const refusal = yield* refusalOf(node)
-    expect(refusal).toMatch(cause)
-    expect(refusal).toContain("retains the execution Job/1")
-  }
-  const again = yield* startNode("d", foreign)
-  yield* Effect.sleep("70 seconds")
-  yield* again.stop
-  const e = yield* host("e", quick)
-  expect(yield* e.run(finish())).toBe("a")
-  yield* e.stop
-  expect(yield* refusalOf(startNode("f", foreign)), "nor can it go back").toMatch(/retains the execution Job\/\w+/)
-})
+  const b = yield* office.host("b", quick)
+  const found = together(keys, (key) => ActorWorkflows.terminate(Job, executionIdOf("Job", key)))
+  expect(yield* b.run(found)).toEqual(keys.map(() => false))
+}, { partitions: 1 })
 
 story(
-  "the other edition is refused beside a running host, and follows a release without the engine",
+  "the engine is refused beside a host on Effect 3, and follows a release without the engine",
   function*(office) {
     const a = yield* office.start("a", DurableActors.layer([Notes, foreignEngine()]))
     const refusal = yield* refusalOf(office.host("b", quick, { actors: [Notes] }))
@@ -85,15 +76,13 @@ story(
 
 const Composed = declare("Composed", { idempotencyKey: ({ id }) => `order-${id}` })
 
-// Effect 3 does not show how a workflow makes its keys
-for (const [workflow, key] of edition === 3 ? [[Job, "a"]] : [[Job, "a"], [Composed, "order-a"]]) {
-  story(`the key ${key} of the other edition runs again only after a purge`, function*({ host, log, ...office }) {
+for (const [workflow, key] of [[Job, "a"], [Composed, "order-a"]]) {
+  story(`the key ${key} of Effect 3 runs again only after a purge`, function*({ host, log, ...office }) {
     const name = workflow === Job ? "Job" : "Composed"
-    const text = other === 3 ? `${name}-${key}` : `${name.length}:${name}:${key}`
-    const actorId = `${name}/${createHash("sha256").update(text).digest("hex").slice(0, 32)}`
+    const actorId = `${name}/${oldIdOf(name, key)}`
     const Foreign = foreignEngine(`0${digestOf({ id: "a" })}`)
     const a = yield* office.start("a", DurableActors.layer([Foreign]))
-    yield* a.run(ask(Foreign, actorId, startOf(other)))
+    yield* a.run(ask(Foreign, actorId, startOf(key)))
     yield* Effect.andThen(Effect.delay(a.stop, "5 minutes"), office.restorePaused)
 
     const Parent = declare("Parent")
@@ -111,29 +100,13 @@ for (const [workflow, key] of edition === 3 ? [[Job, "a"]] : [[Job, "a"], [Compo
   }, { crashes: true })
 }
 
-story("of two editions that start at once, one is refused", function*(office) {
+story("of two hosts on Effect 3 and 4 that start at once, one is refused", function*(office) {
   const starts = [office.start("a", DurableActors.layer([foreignEngine()])), office.host("b", quick)]
   const exits = yield* together(starts, Effect.exit)
   expect(exits.map(({ _tag }) => _tag).sort()).toEqual(["Failure", "Success"])
 }, { seeds: 3 })
 
-story("a caller of the other edition starts nothing, and can signal only what exists", function*({ host }) {
-  const a = yield* host(
-    "a",
-    body(function*() {
-      return yield* wait("go")
-    })
-  )
-  const advice = `move the caller to Effect ${edition}`
-  const go = new Signal({ name: "go", exit: "{\"value\":\"went\"}", edition: other })
-  expect((yield* Effect.flip(a.run(ask(Execution, "Job/1", startOf(other))))).detail).toContain(advice)
-  expect(yield* a.run(ask(Execution, "Job/1", go))).toContain(advice)
-  yield* a.run(start())
-  expect(yield* a.run(ask(Execution, actorIdOf("Job", yield* a.run(Job.executionId({ id: "a" }))), go))).toBeNull()
-  expect(yield* a.run(finish())).toBe("went")
-}, { crashes: true })
-
-it("the check in CI says what the engine's arrival, removal and change of edition need", () => {
+it("the check in CI says what the engine's arrival, removal and change to Effect 4 need", () => {
   const [without, own, foreign] = [[Notes], [Notes, ActorWorkflows.engine()], [Notes, foreignEngine()]]
   const verdictOf = (before, after) => {
     const { _tag, differences } = ActorChange.check(JSON.stringify(ActorChange.describe(before)), after)
@@ -142,7 +115,7 @@ it("the check in CI says what the engine's arrival, removal and change of editio
   expect(verdictOf(own, own)).toEqual(["Safe"])
   expect(verdictOf(without, own)).toEqual(["OneWay", expect.stringMatching(/only when all hosts have it/)])
   expect(verdictOf(own, without)).toEqual(["NeedsMigration", expect.stringMatching(/engine of workflows is gone/)])
-  expect(verdictOf(foreign, own)).toEqual(["NeedsMigration", expect.stringMatching(cause)])
+  expect(verdictOf(foreign, own)).toEqual(["OneWay", expect.stringMatching(cause)])
   const namesake = DurableActor.make("WorkflowExecution", { messages: [], state: Schema.Int, initial: () => 0 })
   expect(verdictOf([namesake], [])[1]).toMatch(/The type is gone/)
 })

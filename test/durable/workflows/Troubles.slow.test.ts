@@ -1,5 +1,5 @@
 /** An open execution says why it gets no further, and its queue items follow its fate. */
-import { Effect, Schedule, Schema } from "effect"
+import { Effect, Metric, Schedule, Schema } from "effect"
 import { DurableQueue, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import { reasonOf } from "synod/cluster/contract/actors/executionTexts"
@@ -7,7 +7,6 @@ import * as ActorQueues from "synod/durable/ActorQueues"
 import { makeScrape } from "synod/durable/actors/internal/admin/scrape"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
-import * as OldMetric from "../../old/Metric.js"
 import { operatorAt } from "../actors/operations/operator.js"
 import { body, capturing, declare, finish, interrupt, Job, signal, start, story, timed, wait } from "./office.js"
 
@@ -124,10 +123,7 @@ story("a gauge has the age of the oldest wait for a signal", function*({ host })
 
 story("a workflow has its counters before its first execution", function*({ host }) {
   yield* host("a", body(paying, declare("Unused")), queues)
-  expect((yield* OldMetric.snapshot).some(({ metricKey }) => metricKey.tags.some(({ value }) => value === "Unused")))
-    .toBe(
-      true
-    )
+  expect((yield* Metric.snapshot).map(({ attributes }) => attributes?.workflow)).toContain("Unused")
 })
 
 story("the log names the key of an execution that a defect holds", function*({ host, logged, step }) {

@@ -5,7 +5,6 @@ import { DurableActors } from "synod"
 import { targetOf } from "synod/durable/actors/internal/calls/calls"
 import { stateJson } from "synod/durable/actors/internal/calls/inspection"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
-import { nameOf } from "synod/durable/workflows/internal/effectWorkflows"
 import { actorIdOf } from "synod/durable/workflows/internal/execution/data"
 import { Execution } from "synod/durable/workflows/internal/execution/declaration"
 import { story as onStage } from "../actors/stage.js"
@@ -62,7 +61,7 @@ export const poll = (id = "a", workflow = Job) =>
 /** The stored state of an execution, or undefined. */
 export const stateOf = (id = "a", workflow = Job) =>
   Effect.gen(function*() {
-    const actorId = actorIdOf(nameOf(workflow), yield* workflow.executionId({ id }))
+    const actorId = actorIdOf(workflow._tag, yield* workflow.executionId({ id }))
     const json = yield* stateJson(targetOf(yield* DurableActors.DurableActors, Execution, actorId))
     return Option.getOrUndefined(Option.map(json, JSON.parse))
   })
@@ -89,14 +88,12 @@ export const story = (name, tell, options = {}) =>
       })
     const undoable = (label, work?) =>
       Workflow.withCompensation(step(label, work), () => Effect.ignore(step(`undo ${label}`)))
-    const host = (node, layers, { actors = [], engine = {}, ...settings } = {}) =>
-      stage.start(
-        node,
-        Layer.provideMerge(
-          Layer.mergeAll(Layer.empty, ...[layers].flat()),
-          DurableActors.layer([...actors, ActorWorkflows.engine(engine)], settings)
-        )
+    const layerOf = (layers, { actors = [], engine = {}, ...settings } = {}) =>
+      Layer.provideMerge(
+        Layer.mergeAll(Layer.empty, ...[layers].flat()),
+        DurableActors.layer([...actors, ActorWorkflows.engine(engine)], settings)
       )
+    const host = (node, layers, options = {}) => stage.start(node, layerOf(layers, options))
     const caller = (node, actors = []) => stage.caller(node, [...actors, ActorWorkflows.engine()])
-    return tell({ ...stage, caller, host, log, step, undoable })
+    return tell({ ...stage, caller, host, layerOf, log, step, undoable })
   }, options)

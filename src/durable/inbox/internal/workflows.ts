@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { checkUntestedEffect } from "../../../actor/internal/untestedEffect.js"
-import { type AnyDeferred, type AnyWorkflow, nameOf, parseToken } from "../../workflows/internal/effectWorkflows.js"
+import { type AnyDeferred, type AnyWorkflow, parseToken } from "../../workflows/internal/effectWorkflows.js"
 import { Execution, Interrupt } from "../../workflows/internal/execution/declaration.js"
 import { executionIdOf } from "../../workflows/internal/execution/ids.js"
 import type { AnyExit } from "../../workflows/internal/exits.js"
@@ -27,7 +27,7 @@ export const signalBody = Effect.fnUntraced(function*(deferred: AnyDeferred, tok
 /** Nobody would hear that an id is unknown, so a text that cannot be an execution id counts as an idempotency key. */
 export const interruptBody = (workflow: AnyWorkflow, idOrKey: string): Effect.Effect<string> =>
   Effect.suspend(() => {
-    const name = nameOf(workflow)
+    const name = workflow._tag
     const executionId = /^[\da-f]{32}$/.test(idOrKey) ? idOrKey : executionIdOf(name, idOrKey)
     return bodyOf(Execution, idOf(name, executionId), new Interrupt({ isUnsafe: false }))
   })

@@ -7,7 +7,7 @@ import type { Ground } from "../../actors/internal/attachments.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import type { RunningWork } from "../../actors/internal/runtime/Shutdown.js"
 import { cached } from "../../actors/internal/schemas/manifests.js"
-import { type AnyWorkflow, type Engine as WorkflowEngine, type Methods, nameOf } from "./effectWorkflows.js"
+import { type AnyWorkflow, type Engine as WorkflowEngine, type Methods } from "./effectWorkflows.js"
 import { metricsOf } from "./metrics.js"
 import type { Settings } from "./settings.js"
 
@@ -23,7 +23,7 @@ export const Version = Context.Reference("synod/ActorWorkflows/Version", { defau
 export const versionOf = (workflow: AnyWorkflow): number => {
   const version: number = Context.get(workflow.annotations, Version)
   if (Number.isSafeInteger(version) && version >= 1) return version
-  throw new RangeError(`the version of the workflow ${nameOf(workflow)} must be a positive integer, got ${version}`)
+  throw new RangeError(`the version of the workflow ${workflow._tag} must be a positive integer, got ${version}`)
 }
 
 export interface Registration {
@@ -79,7 +79,7 @@ export class Engine {
 
   /** Adds a body until the Scope closes. */
   register(registration: Registration): Effect.Effect<void, never, Scope.Scope> {
-    const [name, version] = [nameOf(registration.workflow), versionOf(registration.workflow)]
+    const [name, version] = [registration.workflow._tag, versionOf(registration.workflow)]
     const versions = cached(this.registrations, name, () => new Map())
     const { mode, node } = this.ground
     const atHost = (f: (env: Environment) => Effect.Effect<void>) =>

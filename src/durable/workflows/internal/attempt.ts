@@ -7,7 +7,7 @@ import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
 import type { JobContext } from "../../actors/internal/types.js"
 import { Client } from "./client.js"
 import { Driver } from "./driver/Driver.js"
-import { edition } from "./effectWorkflows.js"
+import { oldIdsOf } from "./effect3/OldIds.js"
 import { CurrentEngine, type Engine, type Registration } from "./Engine.js"
 import { attentionNumber, executionIdIn, workflowIn } from "./execution/data.js"
 import { Begin, Block, type Run as Job } from "./execution/declaration.js"
@@ -29,10 +29,7 @@ const parked = (message: string, until: Effect.Effect<void>) => Effect.fail(new 
 const blocked = (cause: string, until: Effect.Effect<void>) =>
   Effect.fail(new Parked({ message: cause, until, obstacle: `the execution is blocked, because ${cause}` }))
 
-export const absenceOf = (engine: Engine, name: string, job: Pick<Job, "edition" | "version">): string => {
-  if (job.edition !== edition) {
-    return `it has started on Effect ${job.edition}, which gives its children other ids. Run it on that edition`
-  }
+export const absenceOf = (engine: Engine, name: string, job: Pick<Job, "version">): string => {
   const others = engine.versionsOf(name)
   return `this host has no version ${job.version} of the workflow ${name}` +
     `${others.length === 0 ? "" : `, only ${others.join(" and ")}`}. Provide the layer of that version at all hosts`
@@ -56,7 +53,15 @@ const runOnce = Effect.fnUntraced(function*(setup: JobSetup, job: Job, context: 
   yield* link.load(begun.page)
   const instance = instanceOf(found.workflow, executionIdIn(actorId))
   const now = () => mode.readTime(env.tasks.now) ?? 0
-  const run = new Run({ link, instance, incarnation: begun.incarnation, earlier: begun, now, ...setup })
+  const run = new Run({
+    link,
+    instance,
+    oldIds: oldIdsOf(job),
+    incarnation: begun.incarnation,
+    earlier: begun,
+    now,
+    ...setup
+  })
   run.isActive = first === undefined // only `Begin` has told the actor
   run.reports.key = begun.key
   place.onDiagnose(run.reports.diagnose)
@@ -86,10 +91,9 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   if (grace > 0) {
     return yield* parked("its workflow is not registered", Effect.raceFirst(change, Durations.sleep(grace)))
   }
-  const registration = job.edition === edition ? found : undefined
   const runFrom = (mustStay: boolean): Effect.Effect<Exclude<Verdict, Stay>> =>
     Effect.flatMap(
-      runOnce({ actorId: context.id, engine, mustStay, origin, place }, job, context, registration),
+      runOnce({ actorId: context.id, engine, mustStay, origin, place }, job, context, found),
       (verdict) => verdict._tag === "Stay" ? runFrom(true) : Effect.succeed(verdict)
     )
   const once = Effect.provideService(runFrom(false), CurrentOrigin, keyless(origin))

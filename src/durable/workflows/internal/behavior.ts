@@ -10,10 +10,11 @@ import { trustedTypes } from "../../actors/internal/schemas/ActorType.js"
 import { draftOf } from "../../actors/internal/step/self.js"
 import { attempt } from "./attempt.js"
 import { presentation } from "./checks.js"
+import { addAliases, routed, routedStart } from "./effect3/routing.js"
 import { WorkflowEngine } from "./effectWorkflows.js"
 import { CurrentEngine, Engine } from "./Engine.js"
 import { type State, typeName, workflowIn } from "./execution/data.js"
-import { type Cascade, editionTag, Execution } from "./execution/declaration.js"
+import { type Cascade, elsewhere, Execution, type Look, type Summary } from "./execution/declaration.js"
 import { dropAgain } from "./execution/dropped.js"
 import * as handlers from "./execution/handlers.js"
 import * as repairs from "./execution/repairs.js"
@@ -34,6 +35,16 @@ const isPending = <A>(result: A | Effect.Effect<A>): result is Effect.Effect<A> 
 
 /** The first step at a node finds its engine, so that later ones need no fiber. */
 const engines = new WeakMap<Environment, Engine>()
+
+const ownStatus = ({ state }: Step) => state.status
+
+const start = routedStart(handlers.start)
+const look = routed<Look, Summary>(handlers.look, (step, found) => ({ ...step.summaryWith(""), ...found }))
+const signal = routed(handlers.signal, (): string | null => elsewhere)
+const interrupt = routed(handlers.interrupt, ownStatus)
+const terminate = routed(handlers.terminate, ownStatus)
+const resume = routed(handlers.resume, ownStatus)
+const join = routed(repairs.join, () => {})
 
 const handlersOf = (self: Self) => {
   const handler = <M, A, B>(handle: Handler<M, A>, resultOf: (value: A, next: State) => B) => {
@@ -64,17 +75,17 @@ const handlersOf = (self: Self) => {
   const answering = <M, A>(handle: Handler<M, A>) => handler(handle, (value, next) => reply(value, next))
   const silent = <M>(handle: Handler<M, void>) => handler(handle, (_, next) => next)
   return {
-    [editionTag]: silent(() => {}),
-    Start: answering(handlers.start),
-    Look: answering(handlers.look),
+    OnEffect4: silent(() => {}),
+    Start: answering(start),
+    Look: answering(look),
     Read: answering((step, { from }: { readonly from: number }) => step.page(from)),
-    Signal: answering(handlers.signal),
-    Interrupt: answering(handlers.interrupt),
-    Terminate: answering(handlers.terminate),
-    Resume: answering(handlers.resume),
+    Signal: answering(signal),
+    Interrupt: answering(interrupt),
+    Terminate: answering(terminate),
+    Resume: answering(resume),
     Dismiss: answering(repairs.dismiss),
     Amend: answering(repairs.amend),
-    Join: silent(repairs.join),
+    Join: silent(join),
     ChildEnded: silent(handlers.childEnded),
     Begin: answering(handlers.begin),
     Write: answering(handlers.write),
@@ -87,6 +98,7 @@ const handlersOf = (self: Self) => {
     Grant: silent(permits.granted),
     Release: silent(permits.release),
     Review: silent(permits.review),
+    AddAliases: answering(addAliases),
     Fire: silent(handlers.fire),
     Expire: silent(handlers.expire),
     Unclaimed: silent(handlers.unclaimed),

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema"
 import { errorsOf } from "../../../fibers/Causes.js"
 import type { Presentation } from "../../actors/internal/attachments.js"
 import type { JournalRecord, NoteRecord, StepRecord } from "../../actors/internal/journal/Journal.js"
-import { type AnyWorkflow, jsonOf, nameOf } from "./effectWorkflows.js"
+import { type AnyWorkflow, jsonOf } from "./effectWorkflows.js"
 import {
   describeKey,
   type Entry,
@@ -23,7 +23,7 @@ const decode = (schema: unknown, value: unknown): unknown => Schema.decodeUnknow
 
 const executionsOf: Presentation["executionsOf"] = (given, { ids, rowsOf, stateOf }) => {
   const workflow = given as AnyWorkflow // the type of the view asks for one
-  return ids.filter((id) => workflowIn(id) === nameOf(workflow)).flatMap((id) => {
+  return ids.filter((id) => workflowIn(id) === workflow._tag).flatMap((id) => {
     // the Schemas of the type have decoded them
     const [{ length, status }, history] = [stateOf(id) as State, rowsOf(id, "history") as ReadonlyMap<number, Entry>]
     const payload = [...history.values()].find(({ kind }) => kind === "payload")

@@ -3,11 +3,12 @@ import * as Effect from "effect/Effect"
 import type { AnyRequest, Success, Tagged } from "../../../actor/Actor.js"
 import { call, type Target, targetOf } from "../../actors/internal/calls/calls.js"
 import { briefMillis, deliverWaiting, holdsConnection } from "../../actors/internal/calls/deliverWaiting.js"
-import { EventsLost, type Refused } from "../../actors/internal/errors.js"
+import { hasHadEffect3 } from "../../actors/internal/deploys/workflowEditions.js"
+import { EventsLost, Refused } from "../../actors/internal/errors.js"
 import { nextEvents } from "../../actors/internal/events/subscriptions.js"
 import type { Node } from "../../actors/internal/node.js"
 import type { Event } from "./execution/data.js"
-import { Execution, Look, type Summary } from "./execution/declaration.js"
+import { elsewhere, Execution, Look, Start, type Summary } from "./execution/declaration.js"
 import { listenHere } from "./neighbours.js"
 import { type Patience, persistently } from "./retries.js"
 
@@ -34,8 +35,38 @@ export class Client {
 
   /** Without a `patience` it repeats the call for as long as the node runs. */
   ask<Q extends Tagged & AnyRequest>(request: Q, patience: Patience = {}): Effect.Effect<Success<Q>> {
-    const once = call(this.target, request, "ask", undefined) as Effect.Effect<Success<Q>, unknown> // its Schema has decoded it
     const repeating = { ...patience, isOver: () => this.hasStopped() || patience.isOver?.() === true }
+    if (request instanceof Start || request instanceof Look) {
+      return this.locate(request, repeating) as Effect.Effect<Success<Q>> // both answer with a summary
+    }
+    const isInDoubt = mayHaveOvertaken[request._tag]
+    if (isInDoubt === undefined) return this.askActor(request, repeating)
+    return Effect.flatMap(this.askActor(request, repeating), (answer) => {
+      // only after the answer is the node sure to have looked at its store
+      if (!isInDoubt(answer) || !hasHadEffect3(this.node.env)) return Effect.succeed(answer)
+      return Effect.flatMap(this.locate(new Look(), repeating), ({ movedTo }) => {
+        if (movedTo !== undefined) return new Client(this.node, movedTo).ask(request, patience)
+        return answer === elsewhere ? this.ask(request, patience) : this.askActor(request, repeating)
+      })
+    })
+  }
+
+  /** Follows an execution to the other id of its key. `movedTo` of the result is the actor that has answered, if not this one. */
+  private locate(request: Look | Start, patience: Patience): Effect.Effect<Summary> {
+    const known = Effect.flatMap(this.askActor(request, patience), (summary) =>
+      summary.obstacle === undefined
+        ? Effect.succeed(summary)
+        : Effect.fail(new Refused({ reason: "Unreachable", detail: summary.obstacle })))
+    return Effect.flatMap(Effect.orDie(persistently(known, patience)), (summary) => {
+      const { movedTo } = summary
+      if (movedTo === undefined) return Effect.succeed(summary)
+      const next = request instanceof Start ? new Start({ ...request, via: this.target.id }) : request
+      return Effect.map(new Client(this.node, movedTo).locate(next, patience), (last) => ({ movedTo, ...last }))
+    })
+  }
+
+  private askActor<Q extends Tagged & AnyRequest>(request: Q, repeating: Patience): Effect.Effect<Success<Q>> {
+    const once = call(this.target, request, "ask", undefined) as Effect.Effect<Success<Q>, unknown> // its Schema has decoded it
     const answered = Effect.orDie(persistently(once, repeating))
     const { id, node, type } = this.target
     if (request._tag === "Start") {

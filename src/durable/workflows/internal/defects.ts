@@ -67,7 +67,7 @@ const ownFields = (error: Error, count: number): object | undefined => {
 
 /** These frames run a fiber, and are the same for each error. */
 const runtime =
-  /node_modules.effect[/\\]|node:(internal|async_hooks)|edition.(Surroundings|Workflows)|step.asyncContext/
+  /node_modules.effect[/\\]|node:(internal|async_hooks)|fibers.Surroundings|effectWorkflows|step.asyncContext/
 
 const framesOf = (stack: unknown): ReadonlyArray<string> =>
   String(stack).split("\n").filter((line) => /^\s+at /.test(line) && !runtime.test(line))

@@ -1,4 +1,4 @@
-/** The workflows of Effect, as far as an engine needs them. Effect 3 has them in `@effect/workflow`, and Effect 4 in `effect`. */
+/** The workflows of Effect, as far as an engine needs them, and the hooks by which it follows the fibers of a body. */
 import * as Cause from "effect/Cause"
 import type * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -19,6 +19,7 @@ import * as Workflow from "effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { type FiberObserver, observing, type Services } from "../../../fibers/Surroundings.js"
 import * as Clocks from "../../../time/Clocks.js"
+import { mayBeInterrupted } from "./finalizers.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "effect/workflow/Workflow"
 export { WorkflowEngine, WorkflowInstance }
@@ -32,15 +33,6 @@ export type Result = Workflow.Result<unknown, unknown>
 type AnyExit = Exit.Exit<unknown, unknown>
 type AnySchema = Schema.Codec<unknown, unknown>
 
-/** The editions derive different execution ids from the same key. */
-export const edition: number = 4
-
-export const nameOf = (workflow: AnyWorkflow): string => workflow._tag
-
-/** Effect 3 keeps the function to itself. */
-export const idempotencyKeyOf = (workflow: AnyWorkflow, payload: unknown): string | undefined =>
-  workflow.idempotencyKey(payload)
-
 const decoder = new TextDecoder()
 
 /** Returns an object that differs from `real` in one member. The methods of WebCrypto need their own object as `this`. */
@@ -52,20 +44,15 @@ const withMember = <A extends object, K extends keyof A>(real: A, name: K, membe
     }
   })
 
-/**
- * Returns services under which `Activity.idempotencyKey` calls `onKey` with the text that it hashes, and dies if that throws.
- * Effect 3 has no service that sees this text.
- */
-export const watchingKeys = (
+/** Returns services under which Effect hashes what `onText` returns for the text of a key or an id, and dies if that throws. */
+export const watchingHashes = (
   context: Context.Context<never>,
-  executionId: string,
-  onKey: (text: string) => void
+  onText: (text: string) => string | undefined
 ): Services => {
   const real = Context.get(context, WebCrypto)
   const digest: typeof real.subtle.digest = (algorithm, data) => {
-    const isKey = data instanceof Uint8Array && decoder.decode(data.subarray(0, executionId.length)) === executionId
-    if (isKey) onKey(decoder.decode(data))
-    return real.subtle.digest(algorithm, data)
+    const other = data instanceof Uint8Array ? onText(decoder.decode(data)) : undefined
+    return real.subtle.digest(algorithm, other === undefined ? data : new TextEncoder().encode(other))
   }
   return [[WebCrypto, withMember(real, "subtle", withMember(real.subtle, "digest", digest))]]
 }
@@ -76,12 +63,9 @@ export const parseToken = (token: string): Record<"deferredName" | "executionId"
 
 export const interruption: Cause.Cause<never> = Cause.interrupt()
 
-/** Returns the ids of the fibers in whose name a fiber was interrupted. */
-export const interruptorsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<number> => [...Cause.interruptors(cause)]
-
 /** False in a finalizer, and in any other region that cannot be interrupted. */
 export const isInterruptible: Effect.Effect<boolean> = Effect.withFiber((fiber) =>
-  Effect.succeed(Reflect.get(fiber, "interruptible") === true)
+  Effect.succeed(mayBeInterrupted(fiber))
 )
 
 export const suspended = (cause: Cause.Cause<never> | undefined): Result =>
@@ -124,12 +108,6 @@ export const release = (instance: Instance): Effect.Effect<void> =>
     Effect.flatMap(Fiber.await),
     Effect.asVoid
   )
-
-/**
- * A compensation keeps the FiberRefs of the fiber that has added it, and so inherits a pending interruption. That would end it
- * before it has begun, and the ones before it too. So it runs on a fiber of its own, which cannot be interrupted.
- */
-export const protectFinalizers: (instance: Instance) => void = () => {}
 
 /** Returns the number of compensations and other finalizers in the scope of an instance. */
 export const countFinalizers = ({ scope: { state } }: Instance): number =>
@@ -206,7 +184,7 @@ export const CompletedDeferred = Context.Reference<AnyDeferred | undefined>("syn
   defaultValue: () => undefined
 })
 
-/** `Encoded` of Effect, with the methods of both editions. `isPatient` is false if the caller limits its waiting. */
+/** `Encoded` of Effect, without `Option`s and with one method for interruptions. `isPatient` is false if the caller limits its waiting. */
 export interface Methods {
   register(
     workflow: AnyWorkflow,

@@ -1,4 +1,4 @@
-/** Exits as the history stores them: JSON that is the same in both editions of Effect. */
+/** Exits as the history stores them: JSON that does not depend on the version of Effect. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

@@ -8,11 +8,13 @@ import { withFiber } from "../../../actor/internal/fiber.js"
 import { clampedMillis } from "../../../fibers/clamping.js"
 import * as Requests from "../../../fibers/Requests.js"
 import { joinOr, mayOnlyRead, refusedWrite } from "../../actors/internal/calls/openTransactions.js"
+import { hasHadEffect3 } from "../../actors/internal/deploys/workflowEditions.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { RunningWork } from "../../actors/internal/runtime/Shutdown.js"
 import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
 import { Client } from "./client.js"
 import { details } from "./defects.js"
+import { writeAliases } from "./effect3/aliases.js"
 import {
   type AnyWorkflow,
   Complete,
@@ -21,7 +23,6 @@ import {
   engineOf,
   type Instance,
   type Methods,
-  nameOf,
   type Result,
   suspended,
   WorkflowInstance
@@ -82,6 +83,13 @@ const inStep = <A>(call: Effect.Effect<A>): Effect.Effect<A> =>
     )
   })
 
+/** An id of Effect 3 leads to a newer execution only after it has got a start. */
+const addressOf = (scene: Scene | undefined, actorId: string): string => {
+  const newId = scene?.run.setup.oldIds?.newIds.get(actorId)
+  const isKnown = actorId === scene?.run.setup.actorId || scene?.run.history.started.has(keys.child(actorId))
+  return newId === undefined || isKnown ? actorId : newId
+}
+
 /** A workflow repeats the call until it is answered, and others until their time is over. */
 export const ask = <Q extends Tagged & AnyRequest>(
   engine: Engine,
@@ -90,7 +98,7 @@ export const ask = <Q extends Tagged & AnyRequest>(
 ): Effect.Effect<Success<Q>> =>
   Effect.flatMap(engine.ground.node, (node) =>
     located((scene) => {
-      const client = new Client(node, actorId)
+      const client = new Client(node, request._tag === "Start" ? actorId : addressOf(scene, actorId))
       if (scene?.run.isAbandoned === true) return Effect.interrupt
       if (scene?.run.setup.isDry) return scene.run.setup.link.line.ask(request)
       if (scene !== undefined) {
@@ -114,7 +122,7 @@ const resultOf = (workflow: AnyWorkflow, { exit, status }: Summary): Effect.Effe
 
 /** Waits until an execution has ended, or with `orRests` until it cannot go on by itself. It outlasts any outage. */
 const follow = Effect.fnUntraced(function*(engine: Engine, actorId: string, first: Summary, orRests: boolean) {
-  const client = new Client(yield* engine.ground.node, actorId)
+  const client = new Client(yield* engine.ground.node, first.movedTo ?? actorId)
   const target = first.status === "running" ? engine.ground.mode.shortcut(client.target) : undefined
   const outcome = target && (yield* awaitEndHere(target, first.event))
   let summary = { ...first, ...outcome }
@@ -214,35 +222,47 @@ const deferredDone = (engine: Engine, options: Parameters<Methods["deferredDone"
         )
       })
       const isOwnBody = own !== undefined && own.within === undefined
-      return isOwnBody ? direct : inTransactionOr(env, "signal", { actorId, message }, direct)
+      return isOwnBody
+        ? direct
+        : inTransactionOr(env, "signal", { actorId: addressOf(scene, actorId), message }, direct)
     }))
+
+/** Spares the first request for an old execution the wait for all aliases. The check of a deploy writes nothing. */
+const beginAliases = (engine: Engine, workflow: string): Effect.Effect<void> =>
+  Effect.map(engine.ground.node, (node) => {
+    if (hasHadEffect3(node.env) && node.env.driver.peers.isHost) writeAliases(engine, node, workflow)
+  })
 
 export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
   const askOf = <Q extends Look | Resume>(workflow: AnyWorkflow, executionId: string, request: Q) =>
-    Effect.suspend(() => ask(engine, idOf(nameOf(workflow), executionId), request))
+    Effect.suspend(() => ask(engine, idOf(workflow._tag, executionId), request))
   const self: WorkflowEngine = engineOf({
     register: (workflow, body) =>
       Effect.flatMap(Requests.outside(Effect.context<never>()), (all) => {
-        checked("the name of the workflow", nameOf(workflow), maxWorkflowLength)
+        checked("the name of the workflow", workflow._tag, maxWorkflowLength)
         const context = engine.ground.ownOf?.(all) ?? all
-        return engine.register({ workflow, body, context, engine: self, runs: new RunningWork() })
+        const registered = engine.register({ workflow, body, context, engine: self, runs: new RunningWork() })
+        return Effect.andThen(
+          registered,
+          engine.ground.mode.outside(beginAliases(engine, workflow._tag)) ?? Effect.void
+        )
       }),
     execute: execute(engine),
     poll: (workflow, id) => Effect.flatMap(askOf(workflow, id, new Look()), (summary) => resultOf(workflow, summary)),
     awaitComplete: (workflow, executionId) => {
-      const actorId = actorIdOf(nameOf(workflow), executionId)
+      const actorId = actorIdOf(workflow._tag, executionId)
       const first = ask(engine, actorId, new Look())
       return Effect.asVoid(Effect.flatMap(first, (summary) => follow(engine, actorId, summary, false)))
     },
     interrupt: (workflow, executionId, isUnsafe) =>
       located((scene) => {
-        const actorId = idOf(nameOf(workflow), executionId)
+        const actorId = idOf(workflow._tag, executionId)
         const history = scene?.run.history
         // Effect interrupts the children of an interrupted body, also those that a compensation starts. The actor has done it
         const isLinked = history?.ending?.isInterrupted === true && history.started.get(keys.child(actorId)) === true
         if (isLinked && !isUnsafe) return Effect.void
         const request = new Interrupt({ isUnsafe })
-        const row = { actorId, message: Effect.succeed(request) }
+        const row = { actorId: addressOf(scene, actorId), message: Effect.succeed(request) }
         const direct = Effect.asVoid(ask(engine, actorId, request))
         return Effect.flatMap(engine.ground.node, ({ env }) => inTransactionOr(env, "interrupt", row, direct))
       }),

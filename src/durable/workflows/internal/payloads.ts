@@ -54,7 +54,7 @@ export const isSamePayload = Effect.fnUntraced(function*(schema: unknown, json: 
 })
 
 /**
- * Decodes a payload, and encodes it again. Equal payloads have the same `meaning`. It needs both forms, because Effect 4 encodes
+ * Decodes a payload, and encodes it again. Equal payloads have the same `meaning`. It needs both forms, because Effect encodes
  * `undefined` as `null`, and JSON does not show all of a decoded value.
  */
 const roundTrip = (schema: unknown, given: unknown) =>

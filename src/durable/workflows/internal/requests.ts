@@ -2,9 +2,9 @@
 import * as Effect from "effect/Effect"
 import { briefOf } from "../../actors/internal/errors.js"
 import { type Detail, details } from "./defects.js"
-import { type AnyDeferred, type AnyWorkflow, checkExit, edition, type Methods, nameOf } from "./effectWorkflows.js"
+import { type AnyDeferred, type AnyWorkflow, checkExit, type Methods } from "./effectWorkflows.js"
 import { versionOf } from "./Engine.js"
-import { actorIdOf } from "./execution/data.js"
+import { actorIdOf, edition } from "./execution/data.js"
 import { Signal, Start } from "./execution/declaration.js"
 import { encodePayload, exitOf, textOfExit } from "./exits.js"
 import { maxNameLength, maxWorkflowLength } from "./settings.js"
@@ -18,11 +18,11 @@ export const idOf = (workflow: string, executionId: string): string =>
   actorIdOf(checked("the name of the workflow", workflow, maxWorkflowLength), checked("the execution id", executionId))
 
 export const startOf = (workflow: AnyWorkflow, executionId: string, payload: object, maxBytes: number) => {
-  const actorId = idOf(nameOf(workflow), executionId)
+  const actorId = idOf(workflow._tag, executionId)
   const version = versionOf(workflow)
   const text = Effect.catch(
     encodePayload(workflow, payload, maxBytes),
-    (error) => Effect.die(new Error(`the payload of ${nameOf(workflow)} cannot be stored as JSON: ${briefOf(error)}`))
+    (error) => Effect.die(new Error(`the payload of ${workflow._tag} cannot be stored as JSON: ${briefOf(error)}`))
   )
   const message = Effect.map(text, (json) => new Start({ version, edition, payload: json, parent: null }))
   return { actorId, version, text, message }
@@ -47,7 +47,7 @@ export const signalOf = (
   })
   const message = Effect.matchCauseEffect(storable, {
     onFailure: (cause) => refusedSignal(actorId, name, `it cannot be stored as JSON: ${briefOf(cause)}`),
-    onSuccess: (text) => Effect.succeed(new Signal({ name, exit: text, edition }))
+    onSuccess: (text) => Effect.succeed(new Signal({ name, exit: text }))
   })
   return { actorId, message }
 }

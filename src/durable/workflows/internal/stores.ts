@@ -1,4 +1,4 @@
-/** What the queues and the rate limiters of both editions need from a store. Durations are in milliseconds. */
+/** What the queues and the rate limiters of Effect need from a store. Durations are in milliseconds. */
 import type * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"

@@ -96,7 +96,7 @@ describe.skipIf(binaries() === undefined)("JSON of durable actors in PostgreSQL"
       yield* Effect.all([traffic, prepare, prepare, prepare], { concurrency: 4 })
       expect(yield* query("SELECT count(*)::int AS n, count(*) FILTER (WHERE state = '1')::int FROM ~.actor_states"))
         .toEqual([[2_405, 100]])
-      expect(yield* query("SELECT version FROM ~.store_version ORDER BY 1")).toEqual([[1], [2]])
+      expect(yield* query("SELECT version FROM ~.store_version ORDER BY 1")).toEqual([[1], [2], [3]])
     }))
 
   it.live("stops waiting for a lock, and is complete after the copy and all partitions", () =>

@@ -133,7 +133,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       // the lease of a killed node
       yield* admin("UPDATE earlier.lease SET until = clock_timestamp() + interval '1 s'")
       expect(yield* Effect.flatMap(open({ schema: "earlier" }), (log) => log.head)).toBe(1)
-      expect(yield* versions).toBe(2)
+      expect(yield* versions).toBe(3)
     })))
 
   it.live(

@@ -9,7 +9,7 @@ import { noteAbsentTypes } from "./absentTypes.js"
 import { Admission } from "./admission.js"
 import type { Bars } from "./Bars.js"
 import type { Failure } from "./refusals.js"
-import { admitEdition } from "./workflowEditions.js"
+import { noteEffect3 } from "./workflowEditions.js"
 
 /**
  * Fails if the table of Schemas has no room for the rows of a new release. No row is ever deleted: any state, event, answer or
@@ -70,7 +70,7 @@ export const register = (given: Environment, bars: Bars, isHost: boolean): Effec
     const all = [...types.values()].map(({ type }) => type)
     const admissions = isHost ? all.map((type) => new Admission(env, type)) : []
     yield* together(admissions.map((one) => one.admitSenders(running)))
-    for (const type of all) yield* admitEdition(env, type)
+    for (const type of all) yield* noteEffect3(env, type)
     const admitted = yield* Effect.forEach(admissions, (one) => one.run(running))
     if (isHost && all.some(({ declared }) => declared.sql === true)) yield* store.prepareJson ?? Effect.void
     const formats = all.flatMap(({ chain }) => chain.map(rowOfFormat))

@@ -249,7 +249,7 @@ const engineDifference = (
     ]
   }
   const conflict = editionConflict(before, after)
-  return conflict.length === 0 ? undefined : ["NeedsMigration", conflict.join(" ")]
+  return conflict.length === 0 ? undefined : ["OneWay", `${conflict.join(" ")} Stop all nodes first.`]
 }
 
 /** A release lacks the chain of a type that it does not have. */

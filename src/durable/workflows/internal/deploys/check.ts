@@ -13,7 +13,6 @@ import type { Node } from "../../../actors/internal/node.js"
 import { assertKnown } from "../../../actors/internal/stores/options.js"
 import type { ActorStoreError } from "../../../actors/internal/stores/types.js"
 import { absenceOf } from "../attempt.js"
-import { edition } from "../effectWorkflows.js"
 import { CurrentEngine, type Engine } from "../Engine.js"
 import { keys, type State, workflowIn } from "../execution/data.js"
 import { isOutsideSignal } from "../operations/retry.js"
@@ -75,7 +74,7 @@ class Check {
   /** Returns why no body of this release can run an execution. */
   private absence(actorId: string, state: State): Objection | undefined {
     const name = workflowIn(actorId)
-    return state.edition === edition && this.engine.find(name, state.version) !== undefined
+    return this.engine.find(name, state.version) !== undefined
       ? undefined
       : { kind: "blocked", cause: absenceOf(this.engine, name, state) }
   }

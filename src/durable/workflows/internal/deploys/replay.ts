@@ -9,6 +9,7 @@ import { isMigrated } from "../../../actors/internal/rows/jobNotes.js"
 import { actorKey } from "../../../actors/internal/rows/rowKeys.js"
 import { Origin } from "../../../actors/internal/step/Origin.js"
 import { Driver } from "../driver/Driver.js"
+import { oldIdsOf } from "../effect3/OldIds.js"
 import type { Engine, Registration } from "../Engine.js"
 import { anyKey, describeKey, type Entry, executionIdIn, isSleep, type State, typeName } from "../execution/data.js"
 import { Block, Interrupt, Read, Rest, Resume, Signal, Write } from "../execution/declaration.js"
@@ -138,6 +139,7 @@ export class Replay implements Line {
     const epoch = { env } as Epoch
     const run = new Run({
       engine,
+      oldIds: oldIdsOf(state),
       link,
       place: placeOf(undefined),
       origin: new Origin(epoch, actorKey(typeName, actorId), () => ({ name: "" })),

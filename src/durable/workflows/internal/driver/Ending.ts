@@ -1,8 +1,8 @@
 /** How a run ends for a reason of its body: it closes the workflow and stores the outcome, or it halts without one. */
 import * as Effect from "effect/Effect"
-import { hasFinalizers } from "../../../../fibers/Finalizers.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import { anyKey, entryOf, keys, plainPrefix } from "../execution/data.js"
+import { hasFinalizers } from "../finalizers.js"
 import { tellNeighbours } from "../neighbours.js"
 import type { Outcome, Stop } from "../run/phases.js"
 import { afterBody } from "./decisions.js"

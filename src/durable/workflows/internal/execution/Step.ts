@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Durations from "../../../../time/Durations.js"
 import type { Environment } from "../../../actors/internal/partition/Environment.js"
+import { removal } from "../../../actors/internal/partition/Epoch.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
@@ -62,8 +63,8 @@ export const attentionJob = "attention"
 const failingItemJob = "item"
 
 export class Step {
-  /** Set if the key of a start has run under the other edition of Effect, with the id that it had there. */
-  former: { readonly id: string; readonly mark: Mark } | undefined = undefined
+  /** The other id of its key. An actor that has only a mark knows it for one step. */
+  private otherId: string | undefined = undefined
   private hasPublished: Event | undefined = undefined
 
   constructor(readonly self: Self, public state: State, readonly circumstances: Circumstances) {}
@@ -73,10 +74,15 @@ export class Step {
     return status !== "absent" && status !== "early" && !hasEnded(status)
   }
 
+  /** True if nobody gets the answer of the step. */
+  get isSent(): boolean {
+    return draftOf(this.self).input.source === "send"
+  }
+
   /** Returns what is left of an execution whose retention has ended. */
   get mark(): Mark | undefined {
     const text = this.state.status === "absent" ? draftOf(this.self).before.mark : undefined
-    return text === undefined ? this.former?.mark : markOf(text)
+    return text === undefined ? undefined : markOf(text)
   }
 
   /** Deletes the execution, and keeps only this. */
@@ -112,6 +118,19 @@ export class Step {
 
   set(fields: Partial<State>): void {
     this.state = { ...this.state, ...fields }
+  }
+
+  noteOtherId(otherId: string | undefined): void {
+    this.otherId = otherId
+    if (otherId !== undefined && this.state.status !== "absent" && this.state.otherId !== otherId) this.set({ otherId })
+  }
+
+  /** Removes the dead letter that shows its early signals. */
+  removeLetter(): void {
+    const { letter } = this.state
+    if (letter === undefined) return
+    draftOf(this.self).rows.push(removal("dead_letters", letter))
+    this.set({ letter: undefined })
   }
 
   append(entry: Entry): void {
@@ -207,7 +226,7 @@ export class Step {
   /** The result is the last entry. */
   get exit(): Effect.Effect<string> {
     const { mark, state: { failure, length, status } } = this
-    if (mark !== undefined) return Effect.succeed(defectExit(lostResultOf(this.former?.id ?? this.self.id, mark)))
+    if (mark !== undefined) return Effect.succeed(defectExit(lostResultOf(this.self.id, mark)))
     return hasEnded(status)
       ? Effect.map(this.self.collections.history.get(length - 1), (entry) => Option.getOrThrow(entry).value)
       : Effect.succeed(failure)
@@ -262,9 +281,19 @@ export class Step {
       : Effect.sync(() => this.self.collections.parents.set(hashed(parent), parent))
   }
 
+  /** Ends the wait of a parent. */
+  sendExit(parent: string, exit: string): void {
+    const otherId = this.otherId ?? this.state.otherId
+    this.self.send(
+      Execution,
+      parent,
+      new ChildEnded({ child: this.self.id, exit, ...otherId !== undefined && { otherId } })
+    )
+  }
+
   private tell(parent: string, exit: string): void {
-    const { self, state: { status, toldParents = [] } } = this
-    self.send(Execution, parent, new ChildEnded({ child: self.id, exit }))
+    const { status, toldParents = [] } = this.state
+    this.sendExit(parent, exit)
     if (status !== "failed" || toldParents.length >= maxToldParents || toldParents.includes(parent)) return
     this.set({ toldParents: [...toldParents, parent].sort() })
   }

@@ -1,10 +1,14 @@
 /** What the actor of an execution stores: a small state, and a history. Only the repairs of an operator change an entry of it. */
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
+import { Progress } from "../effect3/messages.js"
 
 const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
 
 export const typeName = "WorkflowExecution"
+
+/** The major version of Effect, as new executions store it. */
+export const edition = 4
 
 /**
  * The execution id that an activity sees if it is a later use of its name, or was undone before a restart. Effect derives
@@ -216,7 +220,7 @@ export const plainPrefix = `${clockPrefix}#`
 /** Effect stores the result of a durable race as a deferred with this prefix. */
 export const racePrefix = "raceAll/"
 
-/** Effect 4 gives this prefix to the activities and the sleeps with which `Activity.retry` follows its Schedule. */
+/** Effect gives this prefix to the activities and the sleeps with which `Activity.retry` follows its Schedule. */
 export const retryPrefix = "Activity.retry/"
 
 /** The worker of a `DurableQueue` completes a deferred with this prefix. */
@@ -237,7 +241,7 @@ export const Trace = Schema.Struct({ traceId: Text, spanId: Text })
 export const State = Schema.Struct({
   workflow: Text,
   version: Int,
-  /** The edition of Effect that has started it. */
+  /** The major version of Effect that has started it. Its body derives the ids of that version. */
   edition: Int,
   status: Status,
   /** Why it is blocked or suspended, or has failed. */
@@ -302,7 +306,13 @@ export const State = Schema.Struct({
   /** The signal for which it has waited longest at its last rest. */
   awaited: Schema.optional(Schema.Struct({ key: Text, since: Num })),
   /** The parents that were told of its failure, and at most `maxToldParents`. */
-  toldParents: Schema.optional(Schema.Array(Text))
+  toldParents: Schema.optional(Schema.Array(Text)),
+  /** The actor of the other id of its key: see `effect3/routing.ts`. */
+  otherId: Schema.optional(Text),
+  /** True at an id of Effect 3 that has passed its start on to `otherId`. */
+  hasMoved: Schema.optional(Flag),
+  /** Only at a keeper of aliases. */
+  aliased: Schema.optional(Progress)
 })
 export type State = typeof State.Type
 

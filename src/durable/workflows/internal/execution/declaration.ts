@@ -3,7 +3,7 @@ import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { Message, Request } from "../../../../actor/declare/Actor.js"
 import { make, map } from "../../../../actor/declare/DurableActor.js"
-import { edition } from "../effectWorkflows.js"
+import * as aliases from "../effect3/messages.js"
 import * as permits from "../permits/messages.js"
 import {
   awaitedSince,
@@ -31,7 +31,11 @@ const Summary = Schema.Struct({
   firstPayload: Schema.optional(Text),
   /** Only `Look` sets these. */
   incarnation: Schema.optional(Text),
-  length: Schema.optional(Int)
+  length: Schema.optional(Int),
+  /** The actor that has the execution, if that is not the one which was asked. */
+  movedTo: Schema.optional(Text),
+  /** Why it is not known yet whether another actor has it. */
+  obstacle: Schema.optional(Text)
 })
 export type Summary = typeof Summary.Type
 
@@ -41,14 +45,20 @@ export type Page = typeof Page.Type
 
 // ---- From callers, operators and other executions
 
-/** `parent` is the id of an actor that gets the result. */
+/** The actor of the other id of the key, if that has got the message first. */
+const via = Schema.optional(Text)
+
+/** `parent` is the id of an actor that gets the result. Stored starts and signals have an `edition`, which nothing reads. */
 export class Start extends Request("Start", {
-  payload: { version: Int, edition: Int, payload: Text, parent: Schema.NullOr(Text) },
+  payload: { version: Int, edition: Int, payload: Text, parent: Schema.NullOr(Text), via },
   success: Summary
 }) {}
 export class Look extends Request("Look", { success: Summary }) {}
 export class Read extends Request("Read", { payload: { from: Int }, success: Page }) {}
-/** Answers with the reason of a refusal. `edition` is that of a sender which may have derived the id from a key. */
+/** The refusal of a signal that must go to another actor. */
+export const elsewhere = "its execution may have another id"
+
+/** Answers with the reason of a refusal. */
 export class Signal extends Request("Signal", {
   payload: { name: Text, exit: Text, edition: Schema.optional(Int) },
   success: Schema.NullOr(Text)
@@ -62,7 +72,8 @@ export class Terminate extends Request("Terminate", { payload: { parent: Schema.
 export class Resume
   extends Request("Resume", { payload: { force: Flag, seen: Schema.optional(Int) }, success: Status })
 {}
-export class ChildEnded extends Message("ChildEnded", { child: Text, exit: Text }) {}
+/** The parent may know its child by the `otherId` of its key. */
+export class ChildEnded extends Message("ChildEnded", { child: Text, exit: Text, otherId: Schema.optional(Text) }) {}
 /** From a queue. `name` is the deferred of the item. */
 export class ItemTroubled extends Message("ItemTroubled", { name: Text, text: Text, isFailing: Flag }) {}
 
@@ -88,7 +99,7 @@ export class Amend extends Request("Amend", {
   success: Flag
 }) {}
 /** A repaired parent asks for the result again. */
-export class Join extends Message("Join", { parent: Text }) {}
+export class Join extends Message("Join", { parent: Text, via }) {}
 
 // ---- From a run. The answer `null` tells it that another run has taken over.
 
@@ -178,9 +189,8 @@ export class Tidy extends Message("Tidy") {}
 export class Cascade extends Message("Cascade", { after: Text, before: Int, terminates: Flag }) {}
 export class Quarantined extends Message("Quarantined", { job: Int, cause: Text }) {}
 
-/** It is never sent. Its tag shows the edition to the admission of a release, which keeps the two editions apart. */
-export const editionTag = `OnEffect${edition}` as "OnEffect" // the type of the handlers needs one name
-class OnEffect extends Message(editionTag) {}
+/** It is never sent. Its tag tells the formats of this engine from those that have run on Effect 3. */
+class OnEffect4 extends Message("OnEffect4") {}
 
 /** Runs the body. With `heldFor` it only shows that cause to operators, until one of them replaces the job. */
 export class Run extends Message("Run", { job: Int, version: Int, edition: Int, heldFor: Schema.NullOr(Text) }) {}
@@ -210,9 +220,10 @@ export const Execution = make(typeName, {
     Amend,
     Join,
     Troubled,
-    ItemTroubled
+    ItemTroubled,
+    aliases.AddAliases
   ],
-  private: [OnEffect, Fire, Expire, Quarantined, permits.Review, Unclaimed, Dropped],
+  private: [OnEffect4, Fire, Expire, Quarantined, permits.Review, Unclaimed, Dropped],
   jobs: [Run],
   jobOptions: {
     Run: {
@@ -226,6 +237,7 @@ export const Execution = make(typeName, {
   initial: initialOf,
   collections: {
     ...permits.collections,
+    ...aliases.collections,
     history: map(Int, Entry),
     /** The deferreds and children that have a result. The first one stays. */
     settled: map(Text, Flag),

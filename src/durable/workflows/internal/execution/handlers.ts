@@ -4,14 +4,12 @@ import * as Option from "effect/Option"
 import type * as Tracer from "effect/Tracer"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import * as Spans from "../../../../fibers/Spans.js"
-import { hasHadOtherEdition } from "../../../actors/internal/deploys/workflowEditions.js"
 import { countedSuffix } from "../../../actors/internal/jobs/callKeys.js"
-import { removal } from "../../../actors/internal/partition/Epoch.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { addDeadLetter } from "../../../actors/internal/step/deadLetters.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
-import { edition } from "../effectWorkflows.js"
+import { reviewPointer } from "../effect3/routing.js"
 import { defectExit, describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
 import { digestOf, isSamePayload, otherPayloadOf } from "../payloads.js"
 import { subjectOf } from "../transitions.js"
@@ -19,6 +17,7 @@ import {
   anyKey,
   awaitedSince,
   divergence,
+  edition,
   type Entry,
   entryOf,
   forces,
@@ -34,13 +33,12 @@ import {
 import * as messages from "./declaration.js"
 import { drop, dropUnread, onAccepted, onRead } from "./dropped.js"
 import { offerFirstRun } from "./firstRuns.js"
-import { findFormerMark } from "./formerEdition.js"
 import { keyIn, maxKeyLength } from "./ids.js"
 import { refusedStart, unclaimedSignals } from "./letters.js"
 import { purgeCommandOf } from "./marks.js"
 import { type Step, timerName } from "./Step.js"
 
-const { ChildEnded, Execution, Fire, Interrupt, Start, Unclaimed } = messages
+const { Execution, Fire, Interrupt, Start, Unclaimed } = messages
 
 /** A larger failure of a suspended execution is only kept as text, because each step rewrites the state. */
 const maxFailureLength = 2_000
@@ -49,11 +47,6 @@ const maxFailureLength = 2_000
 const maxBeginBytes = 4_096
 
 // ---- Callers and operators
-
-/** A node that only calls may have been running since before the hosts changed their edition. */
-const otherEdition = (theirs: number): string =>
-  `the caller runs on Effect ${theirs}, and the hosts on Effect ${edition}. The two derive different execution ids from ` +
-  `one idempotency key, so move the caller to Effect ${edition}`
 
 const noteKey = (step: Step, key: string | undefined): void => {
   if (key !== undefined && key !== step.state.key && key.length <= maxKeyLength) step.set({ key })
@@ -66,13 +59,10 @@ const noteFailing = (step: Step, failing: string | undefined): void => {
 const currentSpan = withFiber((fiber) => Effect.succeed(Spans.realSpan(fiber.cache.span)))
 
 const open = (step: Step, message: messages.Start, span: Tracer.AnySpan | undefined): void => {
-  const { circumstances, self, state: { letter, status } } = step
+  const { circumstances, self, state: { otherId, status } } = step
   const { payload, version } = message
-  if (status === "early") self.cancel("expire")
-  if (letter !== undefined) {
-    draftOf(self).rows.push(removal("dead_letters", letter))
-    step.set({ letter: undefined })
-  }
+  if (status === "early" || otherId !== undefined) self.cancel("expire")
+  step.removeLetter()
   step.set({ version, edition, startedAt: circumstances.now, payloadHash: hashed(payload) })
   // a late request of an earlier execution with this id must not find its number again, so the runs count from the time
   step.set({ run: Math.floor(circumstances.now) })
@@ -92,16 +82,12 @@ export const start = (step: Step, message: messages.Start): messages.Summary | E
   const { circumstances: { env, mode }, state: { status } } = step
   const isTraced = mode.forOperators(env.settings.tracing) === true
   const { parent } = message
-  if (message.edition !== edition) throw new Error(`the execution was not started: ${otherEdition(message.edition)}`)
-  const isUnknown = (status === "absent" || status === "early") && !step.isOver
-  const mayHaveRun = isUnknown && mode.outside(hasHadOtherEdition)?.(env) === true
-  if (isUnknown && !mayHaveRun && !isTraced && parent === null) {
+  const isNew = (status === "absent" || status === "early") && !step.isOver
+  if (isNew && !isTraced && parent === null) {
     open(step, message, undefined)
     return step.summaryWith("")
   }
   return Effect.gen(function*() {
-    if (mayHaveRun) yield* findFormerMark(step, message)
-    const isNew = isUnknown && !step.isOver
     if (isNew) open(step, message, isTraced ? yield* currentSpan : undefined)
     const summary = yield* step.summary
     const firstPayload = isNew ? undefined : yield* otherPayload(step, message)
@@ -109,13 +95,10 @@ export const start = (step: Step, message: messages.Start): messages.Summary | E
       if (parent !== null) yield* step.link(parent)
       return summary
     }
-    if (isSent(step)) refuseStart(step, message)
+    if (step.isSent) refuseStart(step, message)
     return { ...summary, firstPayload }
   })
 }
-
-/** True if nobody gets the answer of the step. */
-const isSent = ({ self }: Step): boolean => draftOf(self).input.source === "send"
 
 /** Returns the digest of the first payload, if that of this start differs. */
 const otherPayload = Effect.fnUntraced(function*(step: Step, { payload, version }: messages.Start) {
@@ -125,7 +108,7 @@ const otherPayload = Effect.fnUntraced(function*(step: Step, { payload, version 
   const first = yield* step.payloadDigest()
   if (digestOf(json) === first) return undefined
 
-  if (isSent(step)) yield* step.awaitLayer(version)
+  if (step.isSent) yield* step.awaitLayer(version)
   const found = engine.find(workflow, version)
   if (found === undefined) return first
   const isSame = isSamePayload(found.workflow.payloadSchema, json, first)
@@ -133,12 +116,13 @@ const otherPayload = Effect.fnUntraced(function*(step: Step, { payload, version 
 })
 
 /** A parent may not wait for its child, so its start becomes a dead letter too. A crash would hold up the sender's later messages. */
-const refuseStart = ({ self, state }: Step, message: messages.Start): void => {
+const refuseStart = (step: Step, message: messages.Start): void => {
+  const { self, state } = step
   const { parent, payload } = message
   const subject = subjectOf(self.id, state.key ?? keyIn(self.id, payload))
   const cause = refusedStart + otherPayloadOf(subject, "idempotency key")
   addDeadLetter(self, message, cause)
-  if (parent !== null) self.send(Execution, parent, new ChildEnded({ child: self.id, exit: defectExit(cause) }))
+  if (parent !== null) step.sendExit(parent, defectExit(cause))
 }
 
 export const look = ({ circumstances, state: { incarnation, length }, summary }: Step) =>
@@ -175,8 +159,7 @@ const isInherited = ({ circumstances: { env, mode, now }, self, state }: Step): 
 }
 
 export const signal = Effect.fnUntraced(function*(step: Step, message: messages.Signal) {
-  const { edition: theirs = edition, exit, name } = message
-  if (theirs !== edition && step.state.version === 0) return yield* refuse(name, otherEdition(theirs))
+  const { exit, name } = message
   const [key, entry] = [keys.deferred(name), entryOf("signal", { name, value: exit })]
   // a model check tries each order, so some of its signals are always late
   const isWatched = step.circumstances.mode.forOperators(isSignal(key)) === true
@@ -200,13 +183,13 @@ export const signal = Effect.fnUntraced(function*(step: Step, message: messages.
 })
 
 /** Lets a parent that ends go. Returns false if the execution ends with it: it belongs to that parent, and no other needs it. */
-const outlivesParent = Effect.fnUntraced(function*({ self }: Step, parent: string | undefined, mayAwaitParent = false) {
+const outlivesParent = Effect.fnUntraced(function*(step: Step, parent: string | undefined, mayAwaitParent = false) {
   if (parent === undefined) return false
-  const { parents } = self.collections
+  const { parents } = step.self.collections
   if (Option.isNone(yield* parents.get(hashed(parent)))) return true
   if (!mayAwaitParent && (yield* parents.size) === 1) return false
   parents.remove(hashed(parent))
-  self.send(Execution, parent, new ChildEnded({ child: self.id, exit: interruptedExit }))
+  step.sendExit(parent, interruptedExit)
   return true
 })
 
@@ -250,11 +233,17 @@ export const resume = (step: Step, { force, seen }: messages.Resume) => {
 
 // ---- Children, and the messages of the actor to itself
 
-export const childEnded = Effect.fnUntraced(function*(step: Step, { child, exit }: messages.ChildEnded) {
-  const key = keys.child(child)
-  if (!step.isOpen || (yield* step.isSettled(key))) return
-  step.self.collections.children.remove(hashed(child))
-  step.arrive(key, entryOf("child", { name: child, value: exit }))
+export const childEnded = Effect.fnUntraced(function*(step: Step, { child, exit, otherId }: messages.ChildEnded) {
+  if (!step.isOpen) return
+  const { children } = step.self.collections
+  const awaited = otherId === undefined
+    ? [child]
+    : yield* Effect.filter([child, otherId], (id) => Effect.map(children.get(hashed(id)), Option.isSome))
+  for (const id of awaited.length > 0 ? awaited : [child]) {
+    if (yield* step.isSettled(keys.child(id))) continue
+    children.remove(hashed(id))
+    step.arrive(keys.child(id), entryOf("child", { name: id, value: exit }))
+  }
 })
 
 export const itemTroubled = Effect.fnUntraced(function*(step: Step, { isFailing, name, text }: messages.ItemTroubled) {
@@ -268,9 +257,10 @@ export const fire = Effect.fnUntraced(function*(step: Step, { name }: messages.F
   if (step.isOpen && !(yield* step.isSettled(key))) step.arrive(key, entryOf("timer", { name, value: voidExit }))
 })
 
-/** A start cancels this reminder, so it fires only for early signals, or at the end of the retention. */
+/** A start cancels this reminder, so it fires only for early signals, at an actor that points to another, or at the end of the retention. */
 export const expire = (step: Step): Effect.Effect<void> | void => {
-  const { circumstances: { settings }, self, state: { heard = [], status } } = step
+  const { circumstances: { settings }, self, state: { heard = [], otherId, status } } = step
+  if (status === "absent" && otherId !== undefined) return reviewPointer(step, otherId)
   if (status === "early" && settings.keepsSignals) return unclaimed(step)
   if (!hasEnded(status) || !settings.keepsKeys) return self.delete()
   return Effect.map(step.payloadDigest(), (digest) => step.leaveMark({ status, digest, heard }))
@@ -339,7 +329,7 @@ const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
       return step.append(entry)
     case "ending":
       step.append(entry)
-      // on Effect 3, a body ends as interrupted if one of its children does
+      // under the rules of version 0, only an interruption ends the children
       return value === interruptedExit || name === withChildren
         ? step.cascade({ after: "", before: position, terminates: false })
         : undefined

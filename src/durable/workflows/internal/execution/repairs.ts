@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { defectExit } from "../exits.js"
 import { hasEnded, keys } from "./data.js"
-import { type Amend, ChildEnded, type Dismiss, Execution, Fire, Join } from "./declaration.js"
+import { type Amend, type Dismiss, Execution, Fire, Join } from "./declaration.js"
 import { attentionJob, type Step, timerName } from "./Step.js"
 
 const isSeen = ({ state }: Step, { length, startedAt }: Pick<Dismiss, "length" | "startedAt">): boolean =>
@@ -47,9 +47,10 @@ export const amend = Effect.fnUntraced(function*(step: Step, message: Amend) {
   return true
 })
 
-export const join = (step: Step, { parent }: Join): Effect.Effect<void> => {
+export const join = (step: Step, { parent, via }: Join): Effect.Effect<void> => {
   const { self } = step
+  step.noteOtherId(via)
   if (step.isOpen || step.isOver) return step.link(parent)
   const exit = defectExit(`the execution ${self.id} no longer exists: its retention has ended, or it was purged`)
-  return Effect.sync(() => self.send(Execution, parent, new ChildEnded({ child: self.id, exit })))
+  return Effect.sync(() => step.sendExit(parent, exit))
 }

@@ -2,7 +2,6 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Range } from "../../../../actor/declare/internal/collections.js"
-import * as OldStream from "../../../../old/Stream.js"
 import { find } from "../../../actors/internal/indexes/find.js"
 import { type Failure, failureOf } from "../../../actors/internal/operations/causes.js"
 import { suspect } from "../../../actors/internal/operations/tallies.js"
@@ -82,7 +81,7 @@ export const failedExecutions: Source = {
       (pages) => laterCategories.filter((_, i) => pages[i]!.rows.length > 0)
     )
     return Stream.map(
-      Stream.concat(all("blocked"), OldStream.flatMap(Stream.fromIterableEffect(present), all)),
+      Stream.concat(all("blocked"), Stream.flatMap(Stream.fromIterableEffect(present), all)),
       ({ id, state }) => [actorKey(typeName, id), memberOf(id, state as State)] as const // its Schema has decoded it
     )
   }

@@ -1,12 +1,12 @@
 /** Lists executions: by their statuses, by the times of their starts, or by an idempotency key. */
 import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
 import {
   type ExecutionPage,
   executionStatuses,
   executionTroubles,
   type OldestWaits
 } from "../../../../cluster/contract/actors/executions.js"
-import * as OldStream from "../../../../old/Stream.js"
 import type { ExecutionQuery } from "../../../actors/internal/attachments.js"
 import { deliverWaiting } from "../../../actors/internal/calls/deliverWaiting.js"
 import * as queries from "../../../actors/internal/indexes/find.js"
@@ -21,7 +21,7 @@ import { Execution } from "../execution/declaration.js"
 import { executionIdOf } from "../execution/ids.js"
 import { failureIn } from "./failures.js"
 import { foreignCursor, summaryOf } from "./reads.js"
-import { checkName, findStored, nameIn, type PresentState } from "./stored.js"
+import { checkName, findByKey, nameIn, type PresentState } from "./stored.js"
 
 type Found = queries.Found<PresentState>
 type Index = "awaited" | "started" | "status"
@@ -34,8 +34,8 @@ const urgent: ReadonlyArray<string> = ["blocked", "suspended", "compensation"]
 
 const find = ({ env }: Node, index: Index, options: queries.Options<Key>) =>
   Effect.map(
-    OldStream.runCollect(queries.find<Key>(env, typeOf(Execution.declared), index, options)),
-    (found) => [...found] as Array<Found> // their Schema has decoded them, and an index has no absent one
+    Stream.runCollect(queries.find<Key>(env, typeOf(Execution.declared), index, options)),
+    (found) => found as Array<Found> // their Schema has decoded them, and an index has no absent one
   )
 
 /** All indexes have the name in the second place. Each query jumps to the next one. */
@@ -140,13 +140,13 @@ const byKey = Effect.fnUntraced(function*(node: Node, query: ExecutionQuery, key
   const found: Array<Found> = []
   for (const name of new Set(names)) {
     const executionId = executionIdOf(name, key)
-    const read = findStored(node, { workflow: name, executionId })
+    const read = findByKey(node, name, key)
     let stored = yield* read
     const mayBeWaiting = workflow !== undefined && (stored === undefined || stored.state.status === "early")
     if (mayBeWaiting && (yield* deliverWaiting(node, Execution.name, actorIdOf(name, executionId)))) {
       stored = yield* read
     }
-    if (stored !== undefined) found.push({ id: stored.target.id, state: { ...stored.state, key }, cursor: "" })
+    if (stored !== undefined) found.push({ id: stored.target.id, state: stored.state, cursor: "" })
   }
   return found.filter(({ state }) =>
     state.status === (status ?? state.status) && state.version === (version ?? state.version) &&

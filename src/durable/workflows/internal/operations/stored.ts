@@ -1,59 +1,33 @@
 /** Reads an execution from the store. That wakes no actor, and also works while the actor is paused or has no host. */
 import * as Effect from "effect/Effect"
 import type { AnyRequest, Success, Tagged } from "../../../../actor/Actor.js"
-import type { Range } from "../../../../actor/declare/internal/collections.js"
 import type { ExecutionName } from "../../../../cluster/contract/actors/executions.js"
 import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
-import { call, readValue, type Target, targetOf } from "../../../actors/internal/calls/calls.js"
+import { call, readValue, targetOf } from "../../../actors/internal/calls/calls.js"
 import { deliverWaiting } from "../../../actors/internal/calls/deliverWaiting.js"
-import { OperationRefused, type Refused, type StepFailed, textOf } from "../../../actors/internal/errors.js"
+import { hasHadEffect3 } from "../../../actors/internal/deploys/workflowEditions.js"
+import { briefOf, OperationRefused, type Refused, type StepFailed } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { invalid } from "../../../actors/internal/operations/values.js"
 import { pauseKeyOf } from "../../../actors/internal/partition/Pauses.js"
-import { actorRow, collectionRow } from "../../../actors/internal/rows/records.js"
-import { generationPrefix } from "../../../actors/internal/rows/rowKeys.js"
-import { beyondAll, intervalOf } from "../../../actors/internal/rows/sortKeys.js"
-import { entryOf } from "../../../actors/internal/schemas/ActorType.js"
-import type { ActorStoreError } from "../../../actors/internal/stores/types.js"
-import { actorIdOf, type Entry, executionIdIn, quote, type State, workflowIn } from "../execution/data.js"
-import { Execution, type Interrupt, type Terminate } from "../execution/declaration.js"
-import { executionIdOf } from "../execution/ids.js"
+import { actorRow } from "../../../actors/internal/rows/records.js"
+import { Client } from "../client.js"
+import { aliasOf, readActor } from "../effect3/aliases.js"
+import { actorIdOf, type Entry, type State } from "../execution/data.js"
+import { Execution, type Interrupt, Look, type Terminate } from "../execution/declaration.js"
+import { executionIdOf, oldIdOf } from "../execution/ids.js"
 import { maxNameLength } from "../settings.js"
+import { type Collections, conflict, nameIn, orUnreadable, type Reading, subjectOf, valuesOf } from "./collections.js"
 
-type Reading<A> = Effect.Effect<A, ActorStoreError | OperationRefused>
+export { type Collections, conflict, nameIn, subjectOf, valuesOf }
 
 export type PresentState = State & { readonly status: Exclude<State["status"], "absent"> }
-
-/** Where the collections of an execution are stored. */
-export interface Collections {
-  readonly target: Target
-  readonly state: State
-  readonly collections: ReadonlyArray<{ readonly name: string; readonly generation: string; readonly size: number }>
-}
 
 export interface Stored extends Collections {
   readonly state: PresentState
   readonly isPaused: boolean
   readonly wasWaiting?: boolean
 }
-
-interface Rows {
-  readonly history: Entry
-  readonly parents: string
-  readonly children: { readonly id: string }
-}
-
-/** A page of a history ends when it has this size. */
-const maxPageBytes = 4 * 2 ** 20
-
-export const nameIn = (actorId: string): ExecutionName => (
-  { workflow: workflowIn(actorId), executionId: executionIdIn(actorId) }
-)
-
-export const subjectOf = ({ executionId, workflow }: ExecutionName): string =>
-  `the execution ${quote(executionId)} of ${quote(workflow)}`
-
-export const conflict = (detail: string) => new OperationRefused({ reason: "Conflict", detail })
 
 export const missing = (name: ExecutionName) =>
   new OperationRefused({
@@ -66,12 +40,6 @@ export const checkName = (name: string): Effect.Effect<void, OperationRefused> =
   name.length <= maxNameLength
     ? Effect.void
     : Effect.fail(invalid(`the name of a workflow and an execution id have at most ${maxNameLength} characters`))
-
-const orUnreadable = <A>({ id }: Target, read: Reading<A>): Reading<A> =>
-  Effect.catchDefect(
-    read,
-    (error) => Effect.fail(conflict(`this node cannot read ${subjectOf(nameIn(id))}: ${textOf(error)}`))
-  )
 
 /** It sees each step that was answered before. */
 export const findStored = (node: Node, name: ExecutionName): Reading<Stored | undefined> =>
@@ -95,12 +63,41 @@ export const findStored = (node: Node, name: ExecutionName): Reading<Stored | un
     return yield* orUnreadable(target, decode)
   })
 
+/** Prefers an execution that has started to signals that wait under the other id of its key. */
+export const findByKey = Effect.fnUntraced(function*(node: Node, workflow: string, key: string) {
+  const own = yield* findStored(node, { workflow, executionId: executionIdOf(workflow, key) })
+  const found = (own === undefined || own.state.status === "early") && hasHadEffect3(node.env)
+    ? (yield* findStored(node, { workflow, executionId: oldIdOf(workflow, key) })) ?? own
+    : own
+  return found && { ...found, state: { ...found.state, key } }
+})
+
+/** The time for which an operator waits until all executions of Effect 3 have their new ids. */
+const maxAliasMillis = 5_000
+
+/** Finds an execution by the id of its key under which it is not stored. It wakes an actor only while aliases are missing. */
+const findByOtherId = Effect.fnUntraced(function*(node: Node, { executionId, workflow }: ExecutionName) {
+  if (!hasHadEffect3(node.env) || !/^[\da-f]{32}$/.test(executionId)) return undefined
+  const actorId = actorIdOf(workflow, executionId)
+  const pointer = (yield* readActor(node, actorId)).found?.state.otherId
+  const { isKnown, oldId } = pointer === undefined ? yield* aliasOf(node, actorId) : { isKnown: true, oldId: pointer }
+  const deadline = node.env.tasks.now() + maxAliasMillis
+  const otherId = isKnown ? oldId : yield* Effect.catchDefect(
+    Effect.map(
+      new Client(node, actorId).ask(new Look(), { isOver: () => node.env.tasks.now() >= deadline }),
+      ({ movedTo }) => movedTo
+    ),
+    (error) =>
+      Effect.fail(conflict(
+        `this may be the new id of an execution of Effect 3. Give its idempotency key, or try again: ${briefOf(error)}`
+      ))
+  )
+  return otherId === undefined ? undefined : yield* findStored(node, nameIn(otherId))
+})
+
 const findByIdOrKey = Effect.fnUntraced(function*(node: Node, name: ExecutionName) {
-  const { executionId: key, workflow } = name
-  const byId = yield* findStored(node, name)
-  if (byId !== undefined) return byId
-  const byKey = yield* findStored(node, { workflow, executionId: executionIdOf(workflow, key) })
-  return byKey && { ...byKey, state: { ...byKey.state, key } }
+  return (yield* findStored(node, name)) ?? (yield* findByKey(node, name.workflow, name.executionId)) ??
+    (yield* findByOtherId(node, name))
 })
 
 /**
@@ -140,42 +137,3 @@ export const historyOf = (stored: Collections): Reading<ReadonlyArray<Entry>> =>
     }
     return entries
   })
-
-/** Returns at most `limit` values of a collection. `from` is a position of the history. */
-export const valuesOf = <Name extends keyof Rows>(
-  { collections, state: { largest, length }, target }: Collections,
-  tag: Name,
-  limit: number,
-  from?: number
-): Reading<{ readonly items: ReadonlyArray<Rows[Name]>; readonly isComplete: boolean }> =>
-  orUnreadable(
-    target,
-    Effect.gen(function*() {
-      const { id, node, partition, type } = target
-      const head = collections.find(({ name }) => name === tag)
-      const items: Array<Rows[Name]> = []
-      if (head === undefined) return { items, isComplete: true }
-      const prefix = generationPrefix(head.generation)
-      const most = tag === "history" ? Math.max(1, Math.floor(maxPageBytes / largest)) : limit
-      const range = { table: "actors", partition, before: prefix + beyondAll } as const
-      const bounds: Range<number> = { from }
-      const start = intervalOf(bounds).after
-      let [after, bytes, hasMore] = [prefix + start, 0, true]
-      while (hasMore && items.length < limit && bytes < maxPageBytes) {
-        const scan = node.env.store.scan([{ ...range, after, limit: Math.min(most, limit - items.length) }])
-        // on a connection that often breaks, a history of many pages would never be read whole
-        const [page] = yield* items.length === 0 ? scan : Effect.retry(scan, { times: 2 })
-        for (const [key, value] of page!.rows) {
-          const map = yield* readValue(node, type, "collection", { ...collectionRow.decode(value), tag }, id)
-          const [position, item] = entryOf(map)
-          const next = (from ?? 0) + items.length
-          if (tag === "history" && position !== next) throw new Error(`its history lacks entry ${next} of ${length}`)
-          items.push(item as Rows[Name]) // its Schema has decoded it
-          bytes += value.length
-          after = key
-        }
-        hasMore = page!.hasMore
-      }
-      return { items, isComplete: !hasMore || items.length >= head.size }
-    })
-  )

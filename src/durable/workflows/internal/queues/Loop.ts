@@ -11,7 +11,7 @@ import { type Ending, type Lease, Settle, SettleAndTake } from "./declaration.js
 /** The number of takes in a row that must have followed the end of an item at once. */
 const minStreak = 8
 
-/** A worker must ask within this number of turns of the event loop. `Effect.forever` of Effect 4 lets one pass. */
+/** A worker must ask within this number of turns of the event loop. `Effect.forever` lets one pass. */
 const maxTurns = 3
 
 /** What the call that has settled an item has taken: an item, null if none was ready, or undefined if it has not tried. */

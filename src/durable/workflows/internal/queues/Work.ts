@@ -6,7 +6,6 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import { type AnyFiber, raceToEnd, withFiber } from "../../../../actor/internal/fiber.js"
-import { hasChildren } from "../../../../fibers/Finalizers.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import * as Requests from "../../../../fibers/Requests.js"
 import { interrupt } from "../../../../fibers/resumption.js"
@@ -21,6 +20,7 @@ import { Rounds } from "../../../actors/internal/step/Rounds.js"
 import { observed } from "../effectWorkflows.js"
 import { executionIdIn, workflowIn } from "../execution/data.js"
 import { detailOfCause } from "../exits.js"
+import { hasChildren } from "../finalizers.js"
 import { heldItems } from "../items.js"
 import { persistently } from "../retries.js"
 import { RetryWatch } from "../RetryWatch.js"
@@ -100,7 +100,7 @@ export class Work implements Running {
           })
         const work = Effect.andThen(Effect.exit(Effect.onExit(this.watch(effect), onExit)), outliveChildren(worker))
         return Effect.acquireUseRelease(
-          // Effect 3 interrupts a child together with its parent
+          // `stop` decides when an interruption of the worker reaches it
           Microtask.forkDetach(Effect.interruptible(work)),
           () => Microtask.awaitDeferred(result),
           (fiber) => this.exit === undefined ? this.stop(fiber, running) : Effect.void
@@ -201,7 +201,7 @@ export class Work implements Running {
     return Effect.flatMap(look, (begins) => begins ? raceToEnd(work, follow) : drop("is dropped"))
   }
 
-  /** They end with the worker, whose Scope Effect 3 leaves open after an interruption just after the take. */
+  /** They end with the worker at the latest. */
   beginRenewals(): Effect.Effect<void> {
     return Effect.map(
       Microtask.forkChild(Effect.interruptible(this.renewals())),

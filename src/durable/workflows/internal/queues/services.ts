@@ -1,4 +1,4 @@
-/** The persisted queues of Effect, as far as a store needs them. Effect 3 has them in `@effect/experimental`. */
+/** The persisted queues of Effect, as far as a store needs them. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"

@@ -1,4 +1,4 @@
-/** The rate limiter of Effect, as far as a store needs it. Effect 3 has it in `@effect/experimental`. */
+/** The rate limiter of Effect, as far as a store needs it. */
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"

@@ -11,7 +11,6 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
-import { hasChildren, hasFinalizers } from "../../../../fibers/Finalizers.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { interrupt } from "../../../../fibers/resumption.js"
 import { surrounded } from "../../../../fibers/Surroundings.js"
@@ -21,22 +20,19 @@ import { outsideOfLoops } from "../../../actors/internal/step/Rounds.js"
 import {
   abandon,
   CaptureDefects,
-  idempotencyKeyOf,
   inOrder,
   interruption,
-  nameOf,
   observed,
   type Observer,
-  protectFinalizers,
   release,
   SuspendOnFailure,
-  watchingKeys,
+  watchingHashes,
   WorkflowEngine,
   WorkflowInstance
 } from "../effectWorkflows.js"
 import type { Registration } from "../Engine.js"
 import { entryOf, keys, withChildren } from "../execution/data.js"
-import { executionIdOf, maxKeyLength } from "../execution/ids.js"
+import { isKeyOf, maxKeyLength } from "../execution/ids.js"
 import {
   type AnyExit,
   decodePayload,
@@ -47,6 +43,7 @@ import {
   failureText,
   isSuccess
 } from "../exits.js"
+import { hasChildren, hasFinalizers } from "../finalizers.js"
 import { holdingDefects } from "../heldDefects.js"
 import { originOfBody } from "./calls.js"
 import { Compensations } from "./Compensations.js"
@@ -70,18 +67,23 @@ export class Body {
   private readonly keys: DerivedKeys
   /** Lets a body that has stopped close its own Scope. */
   private unwind = (): void => {}
-  /** The failure of a finalizer of the interrupted body. Effect 3 drops it from the exit if the fiber yields while it unwinds. */
-  private finalizerFailure: Cause.Cause<unknown> | undefined = undefined
 
   constructor(private readonly run: Run, readonly registration: Registration) {
     this.origin = originOfBody(run)
     this.keys = new DerivedKeys(run)
     this.time = new Time(run)
     this.compensations = new Compensations(run, this.origin)
-    protectFinalizers(run.setup.instance)
     if (run.history.hasPresentRules) {
       Object.assign(run.setup.instance, { workflow: holdingDefects(registration.workflow) })
     }
+  }
+
+  /** The text of an `Activity.idempotencyKey` begins with the id of its execution. */
+  private readonly onHashed = (text: string): string | undefined => {
+    const { instance, oldIds } = this.run.setup
+    if (!text.startsWith(instance.executionId)) return oldIds?.textFor(text)
+    this.keys.onDerived(text)
+    return undefined
   }
 
   /** The fiber has the services of the workflow's layer, and its tasks count from the moment of the fork. */
@@ -93,7 +95,7 @@ export class Body {
       [CurrentScene, { run, within: undefined }],
       [CurrentOrigin, origin],
       outsideOfLoops,
-      ...watchingKeys(context, instance.executionId, this.keys.onDerived)
+      ...watchingHashes(context, this.onHashed)
     ] as const
     const counted = Effect.suspend(() => {
       tasks.pending--
@@ -154,8 +156,6 @@ export class Body {
     const onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {
       observer.onFailure(fiber, cause)
       retries.onFailure(fiber, cause)
-      const isUnwinding = this.run.isEnding && fiber === this.run.mainFiber && Cause.hasInterrupts(cause)
-      if (isUnwinding && Cause.hasDies(cause)) this.finalizerFailure = cause
     }
     let guarded: Context.Context<never> | undefined
     const onOperation = (fiber: AnyFiber): void => {
@@ -172,17 +172,15 @@ export class Body {
       uses.has(name) && history.hasPresentRules
         ? !turns.isReplaying
         : !history.results.has(keys.activity(name, attempt))
-    const annotations = { workflow: nameOf(workflow), executionId, ...key !== undefined && { idempotencyKey: key } }
+    const annotations = { workflow: workflow._tag, executionId, ...key !== undefined && { idempotencyKey: key } }
     return Effect.annotateLogs(observed(body, { hasSpan, onFailure, onOperation }), annotations)
   }
 
   /** The application's function may be random, or may have changed since the start. */
   private keyOf(payload: unknown): string | undefined {
-    const { registration: { workflow }, run: { setup: { instance } } } = this
     try {
-      const key = idempotencyKeyOf(workflow, payload)
-      const fits = key !== undefined && key.length <= maxKeyLength
-      return fits && executionIdOf(nameOf(workflow), key) === instance.executionId ? key : undefined
+      const key = this.registration.workflow.idempotencyKey(payload)
+      return key.length <= maxKeyLength && isKeyOf(this.run.setup.actorId, key) ? key : undefined
     } catch {
       return undefined
     }
@@ -298,8 +296,9 @@ export class Body {
       run.wake()
       yield* Microtask.awaitFiber(main)
       const own = this.exit
-      const defect = own?._tag === "Failure" && Cause.hasDies(own.cause) ? own.cause : this.finalizerFailure
-      if (isCutOff && defect !== undefined) run.reports.onFailedFinalizer("finalizer", defect)
+      if (isCutOff && own?._tag === "Failure" && Cause.hasDies(own.cause)) {
+        run.reports.onFailedFinalizer("finalizer", own.cause)
+      }
       if (exit._tag === "Failure" && run.items.size > 0) {
         yield* run.busy(run.withdrawItems)
         for (const key of run.items.keys()) run.reports.onItemLeft(key)

@@ -5,9 +5,8 @@
 import * as Cause from "effect/Cause"
 import * as Exit from "effect/Exit"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import { interruptorsOf } from "../effectWorkflows.js"
 
-/** Effect 3 makes the exit of a branch the value of its fiber. */
+/** The value of a fiber may be the exit of its branch. */
 const hasEndedInFailure = (fiber: AnyFiber | undefined): boolean => {
   const exit = fiber && fiber.pollUnsafe()
   const own: unknown = exit?._tag === "Success" ? exit.value : exit
@@ -75,6 +74,6 @@ export class Bursts {
     if (this.interrupted.has(fiber)) return
     this.interrupted.add(fiber)
     if (!hasEndedInFailure(this.failed)) return
-    this.hasFailedBranch ||= interruptorsOf(cause).some((id) => !this.active.has(id))
+    this.hasFailedBranch ||= Cause.interruptors(cause).values().some((id) => !this.active.has(id))
   }
 }

@@ -1,9 +1,9 @@
 /** Notes which step each compensation undoes, and how it ends. After a retry, it skips those that have succeeded. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import { type Finalizer, intercept } from "../../../../fibers/Finalizers.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
 import { type Compensation, isSleep, keys, queuePrefix } from "../execution/data.js"
+import { type Finalizer, intercept } from "../finalizers.js"
 import type { Trace } from "./History.js"
 import type { Run } from "./Run.js"
 

@@ -230,7 +230,7 @@ export class Run {
 
   /**
    * Runs an activity for a fiber that cannot be interrupted. `isolated` would open that fiber to interruption again, and so
-   * skip the activity in a finalizer. Effect 3 interrupts even the children of such a fiber. Only the end of the run cuts it off.
+   * skip the activity in a finalizer. Only the end of the run cuts it off.
    */
   shielded<A, R>(work: Effect.Effect<A, never, R>): Effect.Effect<A, never, R> {
     return Effect.flatMap(Microtask.forkDetach(Effect.interruptible(work)), (fiber) =>

@@ -1,5 +1,6 @@
 /** What a run is given at its beginning. */
 import type { Origin } from "../../../actors/internal/step/Origin.js"
+import type { OldIds } from "../effect3/OldIds.js"
 import type { Instance } from "../effectWorkflows.js"
 import type { Engine } from "../Engine.js"
 import type { Link } from "./Link.js"
@@ -13,6 +14,8 @@ export interface Setup {
   readonly origin: Origin
   readonly actorId: string
   readonly instance: Instance
+  /** Set if Effect 3 has begun the execution. */
+  readonly oldIds: OldIds | undefined
   readonly incarnation: string
   /** How the last run has ended: it was lost while it worked, or had reached these waits. */
   readonly earlier: {

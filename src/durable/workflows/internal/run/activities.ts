@@ -6,7 +6,6 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
-import { intercept } from "../../../../fibers/Finalizers.js"
 import { betweenTries } from "../../../../fibers/Loops.js"
 import { wantsTransaction } from "../../../../fibers/OpenTransactions.js"
 import type { Services } from "../../../../fibers/Surroundings.js"
@@ -25,6 +24,7 @@ import {
 } from "../effectWorkflows.js"
 import { clockPrefix, entryOf, executionIdOfUse, isSleep, keys, type Turn } from "../execution/data.js"
 import { type AnyExit, defectExit, encodeValue, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
+import { intercept } from "../finalizers.js"
 import { isForced, originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
 import { instanceWithin, isolated } from "./isolation.js"
@@ -33,7 +33,7 @@ import { blockFor, BlockingDefect, type Stop } from "./phases.js"
 import { CurrentScene, type Run, type Running, type Scene, scopeOf } from "./Run.js"
 import { assertKeys, type Use } from "./Uses.js"
 
-/** Begins the name of the activity of Effect 3's `DurableRateLimiter`. It can begin again without an effect, and keeps its turn. */
+/** Begins the name of an activity that waits for a rate limit, as stored histories have it. It can begin again, and keeps its turn. */
 const rateLimiterPrefix = "DurableRateLimiter/"
 
 /** Returns the text that stands for an activity's exit. One that cannot be stored becomes a defect, so that it does not run again. */

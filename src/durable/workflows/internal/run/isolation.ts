@@ -1,14 +1,14 @@
-/** `isolation.ts` for Effect 4, whose fibers hand no settings back to their parents. */
+/** Gives an activity a fiber and a Scope of its own. Both have ended when its result is returned. */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import { type AnyFiber, closeEmpty } from "../../../../actor/internal/fiber.js"
-import { closeIfEmpty } from "../../../../fibers/Finalizers.js"
 import { type Services, surrounded } from "../../../../fibers/Surroundings.js"
 import { Complete, type Instance, intoResult, type Result } from "../effectWorkflows.js"
 import type { AnyExit } from "../exits.js"
+import { closeIfEmpty } from "../finalizers.js"
 
 /** Returns the instance for an activity. `WorkflowInstance.initial` would run a fiber to make its Scope. */
 export const instanceWithin = (outer: Instance): Instance => ({

@@ -67,7 +67,7 @@ export const blockForOrder = (scene: Scene, cause: string): Effect.Effect<never>
   nested(scene, scene.run.halt({ _tag: "Block", cause, isInterruptible: true }))
 
 /**
- * Lets a branch take its name in a task. Effect 4 runs a fiber at once when its promise settles, so no burst would end between
+ * Lets a branch take its name in a task. Effect runs a fiber at once when its promise settles, so no burst would end between
  * two of those.
  */
 export const inTask = <A>({ run, within }: Scene, ask: () => Effect.Effect<A>): Effect.Effect<A> =>
@@ -196,7 +196,7 @@ const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Ef
 /** False for the end of a race or of `DurableDeferred.into` that is no result, and that the next run must reach anew. */
 export const isResult = ({ setup: { instance: { workflow } } }: Run, exit: AnyExit): boolean =>
   exit._tag === "Success" ||
-  // Effect 3 also reports the interruption of a branch
+  // a branch that was interrupted, or a defect that holds the execution
   !(Cause.hasInterruptsOnly(exit.cause) ||
     (Cause.hasDies(exit.cause) && !Context.get(workflow.annotations, CaptureDefects)))
 
@@ -294,7 +294,7 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
   const result = Effect.flatMap(
     Effect.suspend(() => resultOfWork(scene, key, run.turnOf(scene, instance))),
     ({ exit }) =>
-      // Effect 3 would take the interruption for that of the activity, and run the activity again
+      // Effect would take the interruption for that of the activity, and run the activity again
       exit === interruptedExit && scene.within !== undefined
         ? Effect.succeed(Exit.die(new Error(`the execution ${actorId} was interrupted`)))
         : decoded(run, key, () => decodeResult(workflow, exit))

@@ -7,11 +7,11 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import { type Finalizer, intercept } from "../../../../fibers/Finalizers.js"
 import { workflowIn } from "../execution/data.js"
+import { type Finalizer, intercept } from "../finalizers.js"
 import { sceneOf, scopeOf } from "./Run.js"
 
-/** The private state that `intercept` also uses. Effect 4 makes the map for the second finalizer. */
+/** The private state that `intercept` also uses. Effect makes the map for the second finalizer. */
 interface State {
   readonly _tag: "Empty" | "Open" | "Closed"
   readonly finalizers?: Map<unknown, Finalizer> | undefined

@@ -4,7 +4,7 @@ import * as Option from "effect/Option"
 import * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as DurableActor from "../../../../../src/durable/actors/DurableActor.js"
 import * as DurableActors from "../../../../../src/durable/actors/DurableActors.js"
-import { nameOf, type WorkflowEngine } from "../../../../../src/durable/workflows/internal/effectWorkflows.js"
+import type { WorkflowEngine } from "../../../../../src/durable/workflows/internal/effectWorkflows.js"
 import { actorIdOf } from "../../../../../src/durable/workflows/internal/execution/data.js"
 import { Execution } from "../../../../../src/durable/workflows/internal/execution/declaration.js"
 import { maxValueBytesOf } from "../../../../../src/durable/workflows/internal/settings.js"
@@ -47,7 +47,7 @@ export class Customers {
   }
 
   actorIdOf(program: Program): string {
-    return actorIdOf(nameOf(workflowOf(program)), this.idOf(program))
+    return actorIdOf(workflowOf(program)._tag, this.idOf(program))
   }
 
   refOf(program: Program) {

@@ -1,6 +1,6 @@
 /**
- * Takes over version 1 of the tables, which 0.3.0 to 0.8.0 have written. All of this runs in the transaction of the migration to
- * version 2, so a refusal or a kill changes nothing.
+ * Takes over version 1 of the tables, which 0.3.0 to 0.8.0 have written. All of this runs in the transaction of a migration, so
+ * a refusal or a kill changes nothing. Tables of a later version lack nothing, and are only cleared of their hosts.
  *
  * Those releases added objects without raising the version. So a store may lack some of these:
  *
@@ -37,7 +37,7 @@ const watchMillis = 5_000
 const pollMillis = 250
 
 /** Brings existing tables to the form in which the first migration creates new ones. */
-export const takeOverVersion1 = (sql: SqlClient, layout: Layout): Effect.Effect<void, Refusal | SqlError> =>
+export const takeOver = (sql: SqlClient, layout: Layout): Effect.Effect<void, Refusal | SqlError> =>
   Effect.gen(function*() {
     const schema = identifier(layout.schema)
     yield* checkTables(sql, layout)
@@ -70,7 +70,7 @@ export const needsOwner = (schema: string, cause: string): Refusal =>
   })
 
 /**
- * The statement that drops the procedures of version 1, after those of version 2 have been created beside them. The successors
+ * The statement that drops the procedures of version 1, after the present ones have been created beside them. The successors
  * get their owner and their rights. `commit_foreign` gets those of `commit_batches`, because each host now needs both.
  */
 export const dropProceduresOfVersion1 = (schema: string): string => {

@@ -20,7 +20,7 @@ import { type Access, accessTo, hotTables, inRoutine } from "./eras.js"
 type AccessOf = (table: string) => Access
 
 /** The version of the tables. Each call of a procedure names it in its last argument. */
-export const tablesVersion = 2
+export const tablesVersion = 3
 export const versionParameter = "tables_version"
 
 /** Fences a node that has started before the migration. */

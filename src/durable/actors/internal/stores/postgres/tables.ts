@@ -14,7 +14,7 @@ import type { Table } from "../../../../../protocols/durable-actors/Rows.js"
 import { checkRecorded, defaultPartitions } from "../arguments.js"
 import { ActorStoreError } from "../types.js"
 import { addEras } from "./eras.js"
-import { dropProceduresOfVersion1, needsOwner, takeOverVersion1 } from "./format3To8Tables.js"
+import { dropProceduresOfVersion1, needsOwner, takeOver } from "./format3To8Tables.js"
 import { routinesIn, settle } from "./home.js"
 import { layoutOf as jsonLayoutOf } from "./json.js"
 import { addMarkers, checkMarkers } from "./markers.js"
@@ -55,27 +55,30 @@ const layoutOf = (name: string, partitions: number): Schema.Layout => {
     schema: name,
     version: `${schema}.store_version`, // a shared log in the same schema has the table `version`
     tables: ["partitions", ...tables].map((table) => `${schema}.${table}`),
-    migrations: [[
-      `CREATE TABLE ${schema}.partitions (
+    migrations: [
+      [
+        `CREATE TABLE ${schema}.partitions (
         partition int PRIMARY KEY,
         owner text NOT NULL DEFAULT '',
         epoch bigint NOT NULL DEFAULT 0,
         sequence bigint NOT NULL DEFAULT 0
       ) WITH (${updated(10)})`,
-      `INSERT INTO ${schema}.partitions (partition) SELECT generate_series(0, ${partitions - 1})`,
-      ...Object.entries(storage).map(([table, parameters]) => `CREATE TABLE ${schema}.${table} (
+        `INSERT INTO ${schema}.partitions (partition) SELECT generate_series(0, ${partitions - 1})`,
+        ...Object.entries(storage).map(([table, parameters]) => `CREATE TABLE ${schema}.${table} (
           partition int NOT NULL,
           key text COLLATE "C" NOT NULL,
           value bytea NOT NULL,
           PRIMARY KEY (partition, key)
         ) WITH (${parameters})`),
-      ...addEras(schema),
-      ...addMarkers(schema)
-    ], [
-      ...routinesOf(schema, tables),
-      dropProceduresOfVersion1(schema)
-    ]],
-    beforeMigration: (sql) => takeOverVersion1(sql, layout)
+        ...addEras(schema),
+        ...addMarkers(schema)
+      ],
+      [
+        // version 2 had the same routines as version 3, apart from the number that they check
+      ],
+      [...routinesOf(schema, tables), dropProceduresOfVersion1(schema)]
+    ],
+    beforeMigration: (sql) => takeOver(sql, layout)
   }
   return layout
 }

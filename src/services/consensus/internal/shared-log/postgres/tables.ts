@@ -82,7 +82,8 @@ const migrations: ReadonlyArray<(tables: Tables) => ReadonlyArray<string>> = [
      )`,
     `ALTER TABLE ${piece} ALTER data SET STORAGE EXTERNAL`
   ],
-  // only the number, at which the nodes of a lower protocol refuse to start
+  // only the numbers, at which the nodes of a lower protocol refuse to start
+  () => [],
   () => []
 ]
 

@@ -1,4 +1,4 @@
-/** Effect shows neither when a Scope gets a finalizer, nor which one has failed. Both editions keep them in the same private map. */
+/** Effect shows neither when a Scope gets a finalizer, nor which one has failed. It keeps them in a private map. */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -6,19 +6,17 @@ import type * as Scope from "effect/Scope"
 
 export type Finalizer = (exit: Exit.Exit<unknown, unknown>) => Effect.Effect<unknown>
 
-/** Effect 4 has a field for it, and Effect 3 the lowest of its flags. */
-const isInterruptible = (fiber: object): boolean =>
-  Reflect.get(fiber, "interruptible") ?? (Reflect.get(fiber, "currentRuntimeFlags") & 1) === 1
+export const mayBeInterrupted = (fiber: object): boolean => Reflect.get(fiber, "interruptible") === true
 
 /** Lets a new Scope store what `wrap` makes of each finalizer. `wrap` also learns whether the adding fiber can be interrupted. */
 export const intercept = (
   scope: Scope.Scope,
   wrap: (finalizer: Finalizer, isInterruptible: boolean) => Finalizer
 ): void => {
-  // Effect 4 would drop a map that has become empty
+  // Effect would drop a map that has become empty
   const finalizers = new Map<unknown, Finalizer>([[scope, () => Effect.void]])
   const set = finalizers.set.bind(finalizers)
-  finalizers.set = (key, finalizer) => set(key, wrap(finalizer, isInterruptible(Fiber.getCurrent() ?? {})))
+  finalizers.set = (key, finalizer) => set(key, wrap(finalizer, mayBeInterrupted(Fiber.getCurrent() ?? {})))
   Object.assign(scope, { state: { _tag: "Open", finalizers } })
 }
 
@@ -28,7 +26,7 @@ interface State {
   readonly finalizers?: ReadonlyMap<unknown, unknown> | undefined
 }
 
-/** The finalizer that `intercept` adds does not count. Effect 4 keeps a single one outside of the map. */
+/** The finalizer that `intercept` adds does not count. Effect keeps a single one outside of the map. */
 export const hasFinalizers = (scope: Scope.Scope): boolean => {
   const state: State = Reflect.get(scope, "state")
   return state.finalizer !== undefined || [...state.finalizers?.keys() ?? []].some((key) => key !== scope)
@@ -41,5 +39,5 @@ export const closeIfEmpty = (scope: Scope.Scope, exit: Exit.Exit<unknown, unknow
   return true
 }
 
-/** The end of a fiber interrupts its children, which runs their finalizers. Both editions keep them in the same private set. */
+/** The end of a fiber interrupts its children, which runs their finalizers. Effect keeps them in a private set. */
 export const hasChildren = (fiber: object): boolean => Reflect.get(fiber, "_children")?.size > 0

@@ -1,19 +1,8 @@
-/** What only the workflows of Effect 4 have. The folder `test/durable/workflows` has the laws of both editions. */
+/** The options of Effect's workflows: `interruptUnsafe`, detached children, Schedules of retries, and classes. */
 import { Clock, Effect, Exit, Fiber, Schedule, Schema } from "effect"
 import { Activity, Workflow, WorkflowEngine } from "effect/workflow"
 import { expect } from "vitest"
-import {
-  body,
-  declare,
-  finish,
-  interrupt,
-  Job,
-  signal,
-  start,
-  stateOf,
-  story,
-  wait
-} from "../durable/workflows/office.js"
+import { body, declare, finish, interrupt, Job, signal, start, stateOf, story, wait } from "./office.js"
 
 const Child = declare("Child")
 
