@@ -15,8 +15,7 @@ import { start } from "./support/processes.mjs"
 
 const application = linked(join(temporaryFolder("released"), "application"))
 
-const data = () =>
-  openData(application, ["schemas", "machines", "cluster", "bridge", "actors", "nodes", "services", "server"])
+const data = () => openData(application, ["schemas", "machines", "cluster", "actors", "nodes", "services", "server"])
 
 /** The tape `MODEL-SEED-TRACE.json` is a failed run of the model `MODEL.ts` beside it. */
 const tapes = async () => {

@@ -1,4 +1,5 @@
 // The storages of Effect Cluster: runners, the lock of a shard, requests and replies.
+import { Context, Effect, Layer, Option, Schema } from "effect"
 import {
   EntityAddress,
   EntityId,
@@ -12,10 +13,9 @@ import {
   ShardId,
   ShardingConfig,
   Snowflake
-} from "@effect/cluster"
-import * as Headers from "@effect/platform/Headers"
-import * as Rpc from "@effect/rpc/Rpc"
-import { Context, Effect, Layer, Option, Schema } from "effect"
+} from "effect/cluster"
+import { Headers } from "effect/http"
+import { Rpc } from "effect/rpc"
 import { deepStrictEqual } from "node:assert"
 import { it } from "node:test"
 import { Raft } from "synod"
@@ -50,6 +50,7 @@ const order = (i, requestId) => {
     envelope,
     context: Context.empty(),
     rpc,
+    annotations: rpc.annotations,
     lastReceivedReply: Option.none(),
     respond: () => Effect.void
   })

@@ -215,24 +215,24 @@ const secondState: StateCodec<Tables.SecondState> = stateCodec(2, fromSchema(Str
 const generations = Array(Struct({ number: Number, bytes: Number, minute: Number }))
 const thirdHead = { ...secondHead, minute: Number, generations, earlyDays: Array(Number) }
 const thirdMaps = { ...secondMaps, buckets: persistentMap(text) }
-const thirdState: StateCodec<Omit<Tables.State, "keyBytes" | "keyMinutes" | "isInherited">> = stateCodec(
+const thirdState: StateCodec<Omit<Tables.State, "keyBytes" | "keyMinutes" | "inherited">> = stateCodec(
   3,
   fromSchema(Struct(thirdHead)),
   thirdMaps
 )
 
 const fourthHead = { ...thirdHead, keyBytes: Number, keyMinutes: Number }
-const fourthState: StateCodec<Omit<Tables.State, "isInherited">> = stateCodec(
+const fourthState: StateCodec<Omit<Tables.State, "inherited">> = stateCodec(
   4,
   fromSchema(Struct(fourthHead)),
   thirdMaps
 )
 
-const fifthHead = { ...fourthHead, isInherited: UndefinedOr(Boolean) }
+const fifthHead = { ...fourthHead, inherited: UndefinedOr(Struct({ at: Number, hasWork: Boolean })) }
 const fifthState: StateCodec<Tables.State> = stateCodec(5, fromSchema(Struct(fifthHead)), thirdMaps)
 
-const codecOf = ({ isInherited, keyBytes, minute, reserve }: Tables.State) => {
-  if (isInherited !== undefined) return fifthState
+const codecOf = ({ inherited, keyBytes, minute, reserve }: Tables.State) => {
+  if (inherited !== undefined) return fifthState
   if (keyBytes > 0) return fourthState
   return minute > 0 ? thirdState : reserve > 0 ? secondState : firstState
 }

@@ -20,6 +20,10 @@ import type { State } from "./tables.js"
 import { hasEarlierWork, Tables } from "./tables.js"
 import { addressText, earlierParentField, isRun, isSignal, parentField, workflowOf } from "./workflows.js"
 
+/** Whether Effect 3 has stored a request. */
+export const isEarlier = ({ inherited, requests }: State, id: string): boolean =>
+  (requests.get(id)?.at ?? Infinity) < (inherited?.at ?? Infinity)
+
 /** The text is the JSON of an `Envelope` of either version. */
 export const readEnvelope = (text: string): Envelope => {
   const envelope = JSON.parse(text) as Envelope

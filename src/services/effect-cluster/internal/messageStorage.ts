@@ -35,7 +35,7 @@ import { messagesMachine } from "./codecs.js"
 import { remoteCallsOf, withoutFalseInterrupts, withRemoteCalls } from "./departure.js"
 import { isEvicted } from "./eviction.js"
 import type { Executions, KeyOf } from "./inherited.js"
-import { makeExecutions, readEnvelope, readReply } from "./inherited.js"
+import { isEarlier, makeExecutions, readEnvelope, readReply } from "./inherited.js"
 import type { Command, CommandOf, Origin, Result, State, Waiting } from "./messages.js"
 import { deletionOf, waitingOf } from "./messages.js"
 import * as Proposals from "./proposals.js"
@@ -265,7 +265,13 @@ export const make = (
             )
         )
     }
-    return withoutFalseInterrupts(withRemoteCalls(withRefusals(storage, ids), remoteCallsOf(consensus)), now)
+    // in doubt a request stays
+    const isOfEffect3 = (id: Snowflake) =>
+      Effect.orElseSucceed(replica.read((state) => isEarlier(state, String(id))), () => true)
+    return withoutFalseInterrupts(
+      withRemoteCalls(withRefusals(storage, ids, isOfEffect3), remoteCallsOf(consensus)),
+      now
+    )
   })
 
 /** A key is made from the type and the id of an address, which are the same texts in both forms. */

@@ -160,7 +160,7 @@ const execute = (tables: Tables, command: Command): Result => {
       tables.digests.keyMinutes = command.minutes
       return done
     case "Inherit":
-      tables.isInherited ??= hasEarlierWork(tables.finish())
+      tables.inherited ??= { at: tables.revision, hasWork: hasEarlierWork(tables.finish()) }
       return done
     case "ResetIf":
       return isLastReply(tables, command) ? reset(tables, command.id) : done

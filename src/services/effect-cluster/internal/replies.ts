@@ -8,12 +8,14 @@
  */
 import { MalformedMessage, type PersistenceError } from "effect/cluster/ClusterError"
 import { isUninterruptibleForServer } from "effect/cluster/ClusterSchema"
+import { CurrentAddress } from "effect/cluster/Entity"
 import { AckChunk, Interrupt } from "effect/cluster/Envelope"
 import { type Incoming, IncomingEnvelope, IncomingRequest } from "effect/cluster/Message"
 import type { MessageStorage } from "effect/cluster/MessageStorage"
-import { type Encoded, ReplyWithContext, serialize } from "effect/cluster/Reply"
-import type { Generator } from "effect/cluster/Snowflake"
+import { type Encoded, type Reply, ReplyWithContext, serialize } from "effect/cluster/Reply"
+import type { Generator, Snowflake } from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import type * as Rpc from "effect/rpc/Rpc"
 import { defectsOf } from "../../../fibers/Causes.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
@@ -23,7 +25,11 @@ import { whileRefused } from "./retry.js"
 type Storage = MessageStorage["Service"]
 
 /** Returns a storage whose requests are answered with a defect if their reply is refused. */
-export const withRefusals = (storage: Storage, ids: Generator["Service"]): Storage => {
+export const withRefusals = (
+  storage: Storage,
+  ids: Generator["Service"],
+  isEarlier: (request: Snowflake) => Effect.Effect<boolean>
+): Storage => {
   /** Messages for streams whose caller has got such a defect. The next read of the storage delivers them. */
   const endings: Array<IncomingEnvelope> = []
 
@@ -67,18 +73,24 @@ export const withRefusals = (storage: Storage, ids: Generator["Service"]): Stora
           )
         })
       })
-    // the sender may not wait for the reply, or may be gone after an upgrade
-    const report = ({ reply }: ReplyWithContext<R>) => {
-      const [defect] = reply._tag === "WithExit" && reply.exit._tag === "Failure" ? defectsOf(reply.exit.cause) : []
-      return defect instanceof MalformedMessage
-        ? ObservedLog.error(`ClusterStorage: ${envelope.tag} of ${address.entityType} failed to decode`, defect.cause)
-        : Effect.void
+    // Effect answers a request that it cannot decode before any handler runs. One of Effect 3 stays for a better Schema.
+    const respondOrKeep = (reply: ReplyWithContext<R>) => {
+      const malformed = malformedIn(reply.reply)
+      if (malformed === undefined) return respond(reply)
+      return Effect.gen(function*() {
+        const isHandler = Option.isSome(yield* Effect.serviceOption(CurrentAddress))
+        if (isHandler || !(yield* isEarlier(requestId))) return yield* respond(reply)
+        yield* ObservedLog.error(
+          `ClusterStorage: ${envelope.tag} of ${address.entityType} was stored by Effect 3, and waits until its ` +
+            `Schema can decode that JSON: ${malformed.cause}`
+        )
+      })
     }
     return new IncomingRequest({
       envelope,
       lastSentReply,
       codecFor,
-      respond: (reply) => Effect.andThen(respond(reply), report(reply))
+      respond: respondOrKeep
     })
   }
 
@@ -93,6 +105,11 @@ export const withRefusals = (storage: Storage, ids: Generator["Service"]): Stora
       Effect.map(storage.unprocessedMessagesById<R>(requests), (messages) => messages.map(guarded))
   }
 }
+
+const malformedIn = <R extends Rpc.Any>(reply: Reply<R>): MalformedMessage | undefined =>
+  reply._tag === "WithExit" && reply.exit._tag === "Failure"
+    ? defectsOf(reply.exit.cause).find((defect) => defect instanceof MalformedMessage)
+    : undefined
 
 const isPermanent = ({ _tag, cause }: MalformedMessage | PersistenceError): boolean =>
   _tag === "MalformedMessage" ||

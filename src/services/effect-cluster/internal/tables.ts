@@ -112,8 +112,13 @@ export interface SecondState extends FirstState {
 export interface State extends SecondState, DigestState {
   /** The newest place of `early` at the end of each recent day, the latest first. */
   readonly earlyDays: ReadonlyArray<number>
-  /** `hasEarlierWork` at the first command `Inherit`. */
-  readonly isInherited: boolean | undefined
+  readonly inherited: Inherited | undefined
+}
+
+/** The revision of the first command `Inherit`, and `hasEarlierWork` at that time. */
+export interface Inherited {
+  readonly at: number
+  readonly hasWork: boolean
 }
 
 const noSpan: Span = { oldest: 0, newest: 0, bytes: 0 }
@@ -138,7 +143,7 @@ export const initial: State = {
   parts: PersistentMap.empty(),
   partBytes: 0,
   earlyDays: [],
-  isInherited: undefined,
+  inherited: undefined,
   minute: 0,
   generations: [],
   buckets: PersistentMap.empty(),
@@ -147,8 +152,9 @@ export const initial: State = {
 }
 
 /** Whether Effect 3 has stored a request of a workflow, or has evicted any request with a key. */
-export const hasEarlierWork = ({ addresses, generations, isInherited }: State): boolean =>
-  isInherited ?? (generations.length > 0 || Array.from(addresses).some(([name]) => name.startsWith("Workflow%2F")))
+export const hasEarlierWork = ({ addresses, generations, inherited }: State): boolean =>
+  inherited?.hasWork ??
+    (generations.length > 0 || Array.from(addresses).some(([name]) => name.startsWith("Workflow%2F")))
 
 export const isFinished = ({ place }: Request): boolean => place !== undefined
 
@@ -207,7 +213,7 @@ export class Tables {
   revision: number
   reserve: number
   earlyDays: ReadonlyArray<number>
-  isInherited: boolean | undefined
+  inherited: Inherited | undefined
   readonly requests: Draft<Request>
   readonly keys: Draft<string>
   readonly addresses: Draft<Ids>
@@ -227,7 +233,7 @@ export class Tables {
     this.revision = state.revision
     this.reserve = state.reserve
     this.earlyDays = state.earlyDays
-    this.isInherited = state.isInherited
+    this.inherited = state.inherited
     this.requests = PersistentMap.draft(state.requests)
     this.keys = PersistentMap.draft(state.keys)
     this.unfinished = PersistentMap.draft(state.unfinished)
@@ -266,7 +272,7 @@ export class Tables {
       parts: this.parts.finish(),
       partBytes: this.partBytes,
       earlyDays: this.earlyDays,
-      isInherited: this.isInherited,
+      inherited: this.inherited,
       minute: this.digests.minute,
       generations: this.digests.generations,
       buckets: this.digests.buckets.finish(),
