@@ -888,7 +888,7 @@ export const bugs = [
   {
     name: "started-execution-expires-with-its-early-signals",
     file: "src/durable/workflows/internal/execution/handlers.ts",
-    at: "if («status === \"early\"») self.cancel",
+    at: "if («status === \"early\"» || otherId !== undefined) self.cancel",
     bug: "false",
     feature: "workflows"
   },

@@ -5,8 +5,8 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { node } from "../support/processes.mjs"
 
-/** Joins programs of the folder `data` into a file of the application. They import Effect from the module `effect`. */
-export const bundle = (application, file, programs, effect = "effect") =>
+/** Joins programs of the folder `data` into a file of the application. */
+export const bundle = (application, file, programs) =>
   build({
     stdin: {
       contents: programs.map((name) => `import "./${name}.mjs"`).join("\n"),
@@ -19,16 +19,12 @@ export const bundle = (application, file, programs, effect = "effect") =>
     packages: "external",
     ignoreAnnotations: true,
     // the bundled helpers find the fixtures and the checkout from this place
-    define: { "import.meta.url": JSON.stringify(new URL("../../test/released/support.ts", import.meta.url)) },
-    plugins: [{
-      name: "effect",
-      setup: (bundler) => bundler.onResolve({ filter: /^effect$/ }, () => ({ path: effect, external: true }))
-    }]
+    define: { "import.meta.url": JSON.stringify(new URL("../../test/released/support.ts", import.meta.url)) }
   })
 
 /** Throws if a reader fails. */
-export const openData = async (application, readers, effect) => {
-  await bundle(application, "readers.mjs", readers, effect)
+export const openData = async (application, readers) => {
+  await bundle(application, "readers.mjs", readers)
   const report = await node(["--test-reporter=tap", "readers.mjs"], application)
   const [, passed] = /^# pass ([1-9]\d*)$/m.exec(report) ?? []
   if (passed === undefined) throw new Error(`no data were opened:\n${report}`)

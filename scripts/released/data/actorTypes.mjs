@@ -37,7 +37,7 @@ export const Inbox = DurableActor.make("Inbox", {
 const Profile = Schema.Struct({
   text: Schema.String,
   opened: Schema.Date,
-  serial: Schema.BigIntFromSelf,
+  serial: Schema.BigInt,
   rate: Schema.Option(Schema.Number)
 })
 const State = Schema.Struct({ cents: Schema.Int, profile: Schema.NullOr(Profile), notes: Schema.Array(Schema.String) })
@@ -81,7 +81,7 @@ export const Account = DurableActor.make("Account", {
     self.remind("once", { after: "1 day" }, new Note({ text: "once" }))
     self.remind("far", { at: new Date(Date.UTC(2300, 0, 1)) }, new Note({ text: "far" }))
     self.remind("every", { every: "110000 days", after: "1 day" }, new Tick({ text: "every" }))
-    self.remind("cron", { cron: Cron.unsafeParse("30 8 1 7 *", "Asia/Tokyo") }, new Tick({ text: "cron" }))
+    self.remind("cron", { cron: Cron.parseUnsafe("30 8 1 7 *", "Asia/Tokyo") }, new Tick({ text: "cron" }))
     self.run(new Charge({ text: self.id }))
     self.run(new Print({ text: "printed" }))
     return state

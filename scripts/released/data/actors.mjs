@@ -34,7 +34,7 @@ const reaches = (read, expected) =>
     }
   })
 
-const list = (stream) => Effect.map(Stream.runCollect(stream), (all) => [...all])
+const list = Stream.runCollect
 const { ask, ref, tell } = DurableActor
 const call = (type, id, message, options) => Effect.flatMap(ref(type, id), (actor) => ask(actor, message, options))
 const failureOf = (effect) =>

@@ -21,7 +21,7 @@ const { path, recorded } = dataOf("5916967")
 
 const Item = Schema.Struct({ count: Schema.Int, text: Schema.String })
 class Shelf extends ReplicatedStateMachine.Tag()("shelf", {
-  command: Schema.Array(Schema.Tuple(Schema.String, Item)),
+  command: Schema.Array(Schema.Tuple([Schema.String, Item])),
   result: Schema.Int,
   state: Codec.persistentMap(Codec.fromSchema(Item)),
   initial: PersistentMap.empty(),
@@ -50,7 +50,7 @@ const contents = Effect.gen(function*() {
 const checkStores = async (layer, expected) => {
   const item = { count: 1, text: "" }
   const change = Effect.flatMap(Shelf, (shelf) => shelf.propose([["new", item]]))
-  deepStrictEqual(await within(layer, Effect.zipLeft(contents, change)), expected)
+  deepStrictEqual(await within(layer, Effect.tap(contents, change)), expected)
   deepStrictEqual(await within(layer, contents), { ...expected, shelf: { ...expected.shelf, new: item } })
 }
 
@@ -98,7 +98,7 @@ it("disk-state", async ({ name }) => {
       size: map.size,
       commands: Number(map.table("counts").get("commands"))
     }))
-  const readAndWrite = (notes) => Effect.zipLeft(all(notes), notes.propose({ key: "absent", text: null }))
+  const readAndWrite = (notes) => Effect.tap(all(notes), notes.propose({ key: "absent", text: null }))
   const expected = recorded[name]
   deepStrictEqual(await using(readAndWrite), expected)
   deepStrictEqual(await using(all), { ...expected, commands: expected.commands + 1 })

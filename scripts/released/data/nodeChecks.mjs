@@ -21,7 +21,7 @@ export const whenReady = (nodes) =>
 
 export const stopAll = (nodes) => Promise.all(nodes.map(({ stop }) => stop()))
 
-export const list = (stream) => Effect.map(Effect.timeout(Stream.runCollect(stream), patience), (all) => [...all])
+export const list = (stream) => Effect.timeout(Stream.runCollect(stream), patience)
 
 const typesOfServices = [
   "WorkflowExecution",

@@ -1,5 +1,5 @@
 // The application whose data nodes.mjs opens, and which serviceTypes.mjs extends. Its argument has the modules of Synod.
-import { Effect, Layer, Logger, LogLevel, ManagedRuntime, Schema } from "effect"
+import { Effect, Layer, ManagedRuntime, References, Schema } from "effect"
 
 /**
  * `onCharge` replaces the job, and with `isBroken` a handler crashes. The writer uses both to leave unfinished work in
@@ -17,7 +17,7 @@ export const applicationOf = ({ Actor, ActorNode, DurableActor }, { isBroken = f
   const Contents = Schema.Struct({
     cents: Schema.Int,
     notes: Schema.Array(Schema.String),
-    lines: Schema.Array(Schema.Tuple(Schema.Int, Schema.Int))
+    lines: Schema.Array(Schema.Tuple([Schema.Int, Schema.Int]))
   })
   class Add extends Actor.Request("Add", { payload: { cents: Schema.Int }, success: Schema.Int }) {}
   class Show extends Actor.Request("Show", { success: Contents }) {}
@@ -67,7 +67,7 @@ export const applicationOf = ({ Actor, ActorNode, DurableActor }, { isBroken = f
       Layer.provideMerge(
         layerOf?.([Order, Ledger], settings) ??
           ActorNode.layer([Order, Ledger], { timeout: "90 seconds", ...settings }),
-        Logger.minimumLogLevel(LogLevel.None)
+        Layer.succeed(References.MinimumLogLevel, "None")
       )
     )
     return { run: (effect) => runtime.runPromise(effect), stop: () => runtime.dispose() }

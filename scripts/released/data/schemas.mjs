@@ -14,30 +14,30 @@ const Tree = Schema.Struct({ name: Schema.String, parts: Schema.Array(Schema.sus
 const details = {
   cents: Schema.Int.pipe(Schema.brand("Cents")),
   rate: Schema.Number,
-  serial: Schema.BigInt,
+  serial: Schema.BigIntFromString,
   price: Schema.BigDecimal,
   opened: Schema.Date,
   seen: Schema.DateTimeUtc,
   term: Schema.Duration,
   owner: Schema.Option(Address),
-  limits: Schema.HashMap({ key: Schema.String, value: Schema.Int }),
-  cards: Schema.ReadonlyMap({ key: Schema.Int, value: Schema.Uint8Array }),
+  limits: Schema.HashMap(Schema.String, Schema.Int),
+  cards: Schema.ReadonlyMap(Schema.Int, Schema.Uint8Array),
   labels: Schema.ReadonlySet(Schema.String),
-  place: Schema.Tuple(Schema.Number, Schema.Number),
+  place: Schema.Tuple([Schema.Number, Schema.Number]),
   tree: Tree,
   extra: Schema.Unknown,
   note: Schema.optional(Schema.String)
 }
 const reversed = (fields) => Object.fromEntries(Object.entries(fields).toReversed())
-const currency = Schema.optionalWith(Schema.String, { default: () => "EUR" })
+const currency = Schema.String.pipe(Schema.withDecodingDefaultType(Effect.succeed("EUR")))
 
 const ledgerOf = (release) => {
   const Account = Schema.Struct(
     [
-      { ...details, kind: Schema.Literal("private", "business") },
-      { currency, kind: Schema.Literal("charity", "business", "private"), ...reversed(details) },
+      { ...details, kind: Schema.Literals(["private", "business"]) },
+      { currency, kind: Schema.Literals(["charity", "business", "private"]), ...reversed(details) },
       {
-        kind: Schema.Literal("business", "state", "private", "charity"),
+        kind: Schema.Literals(["business", "state", "private", "charity"]),
         ...details,
         currency,
         closed: Schema.optional(Schema.Date)
@@ -61,9 +61,9 @@ const ledgerOf = (release) => {
     ]
   }
   return class extends ReplicatedStateMachine.Tag()("ledger", {
-    command: Schema.Union(...[[Open, Pay], [Close, Pay, Open], [Pay, Open, Close]][release - 1]),
+    command: Schema.Union([[Open, Pay], [Close, Pay, Open], [Pay, Open, Close]][release - 1]),
     result: release === 1 ? Schema.Int : Schema.NullOr(Schema.Number),
-    state: Schema.Struct({ accounts: Schema.Record({ key: Schema.String, value: Account }), fees: Schema.Int }),
+    state: Schema.Struct({ accounts: Schema.Record(Schema.String, Account), fees: Schema.Int }),
     initial: { accounts: {}, fees: 0 },
     version: Math.min(release, 2),
     apply
@@ -71,8 +71,7 @@ const ledgerOf = (release) => {
 }
 
 const stateOf = (ledger) => ledger.read((state, revision) => plain({ state, revision }))
-const readAndPay = (ledger) =>
-  Effect.zipLeft(stateOf(ledger), ledger.propose({ _tag: "Pay", id: "account 0", cents: 0 }))
+const readAndPay = (ledger) => Effect.tap(stateOf(ledger), ledger.propose({ _tag: "Pay", id: "account 0", cents: 0 }))
 
 for (const [name, algorithm] of [["schemas-raft", Raft], ["schemas-multi-paxos", MultiPaxos]]) {
   it(name, async () => {

@@ -1,6 +1,8 @@
 // The application on a `ClusterNode` whose data scripts/release-nodes.mjs writes, and services.mjs opens. It has the actors
 // of nodeTypes.mjs, and adds transactions, workflows and the other services that store data.
 import { Context, Effect, Layer, Schedule, Schema } from "effect"
+import { PersistedQueue, RateLimiter } from "effect/persistence"
+import { Activity, DurableClock, DurableDeferred, DurableQueue, Workflow } from "effect/workflow"
 import * as Orders from "./nodeTypes.mjs"
 
 const timeout = "90 seconds"
@@ -46,9 +48,8 @@ const walletsOf = ({ Actor, DurableActor }, hang) => {
 
 /** An execution adds 1 to its wallet in an activity. Its result says who has finished that activity. */
 const payoutsOf = (modules, { change }, author, hang) => {
-  const { Activity, ActorQueues, ActorWorkflows, DurableClock, DurableDeferred, Workflow } = modules
-  const Payout = Workflow.make({
-    name: "Payout",
+  const { ActorQueues, ActorWorkflows } = modules
+  const Payout = Workflow.make("Payout", {
     payload: { id: Schema.String },
     idempotencyKey: ({ id }) => id,
     success: Schema.String
@@ -87,22 +88,22 @@ const payoutsOf = (modules, { change }, author, hang) => {
  * so does its compensation at the writer.
  */
 const shipmentsOf = (modules, { change }, author) => {
-  const { Activity, ActorQueues, ActorRateLimits, DurableQueue, PersistedQueue, RateLimiter, Workflow } = modules
+  const { ActorQueues, ActorRateLimits } = modules
   const declared = { payload: { id: Schema.String }, idempotencyKey: ({ id }) => id, success: Schema.String }
   const Labels = DurableQueue.make({ name: "Labels", ...declared })
-  const Shipment = Workflow.make({ name: "Shipment", ...declared })
-  const Refund = Workflow.make({ name: "Refund", ...declared, error: Schema.String })
+  const Shipment = Workflow.make("Shipment", declared)
+  const Refund = Workflow.make("Refund", { ...declared, error: Schema.String })
 
   const undo = author === "writer" ? Effect.die(new Error("broken")) : Effect.orDie(change("payout refund", 1))
   const refund = Activity.make({ name: "reserve", execute: Effect.void }).pipe(
     Workflow.withCompensation(() => Activity.make({ name: "release", execute: Effect.asVoid(undo) })),
-    Effect.zipRight(Effect.fail("declined"))
+    Effect.andThen(Effect.fail("declined"))
   )
   const worker = DurableQueue.worker(Labels, ({ id }) => Effect.succeed(`label of ${id}`))
   return {
     stores: [ActorQueues.store({ retention: centuries }), ActorRateLimits.store()],
     /** A queue without workflows. The writer gives up its item. */
-    bounces: PersistedQueue.make({ name: "bounces", schema: Schema.String }),
+    bounces: PersistedQueue.make({ name: "bounces", schema: Schema.String, maxAttempts: 1 }),
     shipments: Layer.mergeAll(
       Shipment.toLayer((payload) => DurableQueue.process(Labels, payload)),
       // by default, the defect of the compensation would hold the execution
@@ -168,7 +169,7 @@ export const serialTasks = ["hang first", "serial urgent", "serial 1", "serial 2
 /** More delayed tasks than their shards keep in their states. */
 export const delayedTasks = Array.from({ length: 200 }, (_, i) => `later ${i} \u00e9\u{1F600}`)
 
-const Books = Context.GenericTag("Books")
+const Books = Context.Service("Books")
 
 /** Atomic commit, with a store on the disk of each node and a replicated one. */
 const booksOf = ({ TransactionalStore, TwoPhaseCommit }, hang) => {
@@ -176,8 +177,8 @@ const booksOf = ({ TransactionalStore, TwoPhaseCommit }, hang) => {
     const invoices = yield* TransactionalStore.make({ name: "invoices" })
     const revenue = yield* TransactionalStore.makeReplicated({ name: "revenue" })
     return {
-      invoices: { ...invoices, commit: (tx) => Effect.zipRight(hang("commit"), invoices.commit(tx)) },
-      revenue: { ...revenue, prepare: (tx, work) => Effect.zipRight(hang("prepare"), revenue.prepare(tx, work)) }
+      invoices: { ...invoices, commit: (tx) => Effect.andThen(hang("commit"), invoices.commit(tx)) },
+      revenue: { ...revenue, prepare: (tx, work) => Effect.andThen(hang("prepare"), revenue.prepare(tx, work)) }
     }
   })
   const commit = Effect.map(
@@ -185,7 +186,7 @@ const booksOf = ({ TransactionalStore, TwoPhaseCommit }, hang) => {
     (books) => TwoPhaseCommit.layerReplicated({ participants: Object.values(books), prepareTimeout: timeout })
   )
   return {
-    commit: Layer.provideMerge(Layer.unwrapEffect(commit), Layer.scoped(Books, open)),
+    commit: Layer.provideMerge(Layer.unwrap(commit), Layer.effect(Books, open)),
     /** Aborts if the invoice exists. */
     bill: (id, cents) =>
       Effect.flatMap(Books, ({ invoices, revenue }) =>
@@ -205,9 +206,9 @@ const booksOf = ({ TransactionalStore, TwoPhaseCommit }, hang) => {
 }
 
 /**
- * `modules` are those of `synod`. If they include `ActorWorkflows` and those of `@effect/workflow`, the node runs
- * workflows. With `ActorQueues`, `ActorRateLimits` and those of `@effect/experimental` too, it also runs shipments. The writer leaves work
- * unfinished with `hang`, which gets the id of a wallet or an execution, or the name of a phase of atomic commit.
+ * `modules` are those of `synod`, and `ActorWorkflows`. With `ActorQueues` and `ActorRateLimits` the node also runs shipments.
+ * The writer leaves work unfinished with `hang`, which gets the id of a wallet or an execution, or the name of a phase of atomic
+ * commit.
  * `hasChores` adds the cron task and the tickets, and `hasTasks` the tasks. The other options are those of nodeTypes.mjs.
  */
 export const applicationOf = (modules, variant = {}) => {
@@ -224,8 +225,8 @@ export const applicationOf = (modules, variant = {}) => {
   const { choreTypes = [], ...chores } = hasChores ? choresOf(modules, wallets) : {}
   const { taskTypes = [], ...tasks } = hasTasks ? tasksOf(modules, author) : {}
   const { commit, ...books } = booksOf(modules, hang)
-  const { engine, payouts, ...workflows } = modules.Workflow ? payoutsOf(modules, wallets, author, hang) : {}
-  const { shipments = Layer.empty, stores = [], ...shipping } = engine && modules.ActorQueues
+  const { engine, payouts, ...workflows } = payoutsOf(modules, wallets, author, hang)
+  const { shipments = Layer.empty, stores = [], ...shipping } = modules.ActorQueues
     ? shipmentsOf(modules, wallets, author)
     : {}
 
@@ -238,12 +239,13 @@ export const applicationOf = (modules, variant = {}) => {
       ...taskTypes,
       ...moreTypes,
       wallets.Wallet,
-      ...engine ? [engine, ...stores] : []
+      engine,
+      ...stores
     ]
     const actors = Layer.provide(ActorNode.layer(all, { timeout, transactionTimeout: timeout }), services)
     const others = hasOnlyActors ? [] : [KeyValue.layer, Journal.layer, locks, ...settings.postgresUrl ? [] : [commit]]
     return Layer.provideMerge(
-      Layer.mergeAll(payouts ? Layer.provideMerge(Layer.merge(payouts, shipments), actors) : actors, ...others),
+      Layer.mergeAll(Layer.provideMerge(Layer.merge(payouts, shipments), actors), ...others),
       ClusterNode.layer({ ...settings, replicas: { timeout, ...settings.replicas } })
     )
   }

@@ -41,13 +41,9 @@ const releases = [
 ]
 const rounds = Object.keys(orders)
 
-/** The executions belong to Effect 3. On Effect 4 the nodes run without the engine. */
-const isEffect3 = readJson("node_modules/effect/package.json").version.startsWith("3.")
-
 /** Returns the application that has written the data of a release, on the present code. */
 const present = async (release) => {
   const modules = {
-    ...isEffect3 && { ...await import("@effect/workflow"), ...await import("@effect/experimental") },
     ...Synod,
     ActorWorkflows: await import("synod/durable/ActorWorkflows"),
     ...release.hasShipments && {
@@ -177,7 +173,7 @@ const hasActors = async (node, recorded) => {
   await hasOrders(node)
   await hasFinished(node, recorded)
   await hasTransactions(node)
-  if (isEffect3) await hasWorkflows(node)
+  await hasWorkflows(node)
 }
 
 /**
@@ -227,10 +223,10 @@ const finish = async (nodes, recorded) => {
   await repair(nodes[0], { force: true }) // the dead letters are older than the keys of any calls
   await endsOpenTransactions(nodes[0])
   await hasActors(nodes[0], recorded)
-  if (isEffect3 && nodes[0].release.hasShipments) await finishShipments(nodes[0])
+  if (nodes[0].release.hasShipments) await finishShipments(nodes[0])
   if (nodes[0].release.hasChores) await finishChores(nodes[0], recorded)
   if (nodes[0].release.hasTasks) await finishTasks(nodes[0], recorded)
-  if (isEffect3 && nodes[0].release.hasTasks) await finishBounces(nodes[0])
+  if (nodes[0].release.hasTasks) await finishBounces(nodes[0])
 }
 
 const open = async (test, release, settings, recorded) => {
@@ -299,7 +295,7 @@ const readInbox = async (test, release, url) => {
   if (release.hasTasks) {
     await reaches(() => node.run(node.stateOf("Mail", "inbox")), "Cancelled")
     await reaches(() => node.attempts.map(({ text }) => text), ["from the inbox"])
-    if (isEffect3) await reaches(() => node.run(node.change("payout from the inbox", 0)), 101)
+    await reaches(() => node.run(node.change("payout from the inbox", 0)), 101)
   }
   await node.stop()
 }

@@ -1,7 +1,7 @@
 // What the readers of released data share. They run as one bundle in the folder of an application.
 // "Crashed" data were copied while their node ran, so they have commands after the last snapshot.
 // The LMDB files are those of a 64-bit little-endian machine.
-import { BigDecimal, DateTime, Duration, Effect, HashMap, Layer, Logger, LogLevel, Option, Redacted } from "effect"
+import { BigDecimal, DateTime, Duration, Effect, HashMap, Layer, Option, Redacted, References } from "effect"
 import { deepStrictEqual } from "node:assert"
 import { execFileSync } from "node:child_process"
 import { mkdtempSync, readFileSync } from "node:fs"
@@ -23,7 +23,7 @@ export const dataOf = (version, archive = "formats.json.br") => {
 }
 
 export const within = (layer, effect) =>
-  Effect.runPromise(Logger.withMinimumLogLevel(Effect.provide(effect, layer), LogLevel.Error))
+  Effect.runPromise(Effect.provideService(Effect.provide(effect, layer), References.MinimumLogLevel, "Error"))
 
 export const small = { node: "a", nodes: ["a"], snapshotEvery: 16, checkpointBytes: 16_384, timeout: 30_000 }
 
@@ -49,7 +49,9 @@ export const plain = (value) => {
   if (value instanceof Map || value instanceof Set) return { [value.constructor.name]: plain([...value]) }
   if (HashMap.isHashMap(value)) return { HashMap: plain(Object.fromEntries(value)) }
   if (Option.isOption(value)) return { Option: plain(Option.toArray(value)) }
-  if (Duration.isDuration(value) || DateTime.isDateTime(value) || BigDecimal.isBigDecimal(value)) {
+  // the recorded values have the text that Effect 3 has printed
+  if (Duration.isDuration(value)) return { text: `Duration(${Duration.format(value)})` }
+  if (DateTime.isDateTime(value) || BigDecimal.isBigDecimal(value)) {
     return { text: String(value) }
   }
   const fields = Object.fromEntries(Object.keys(value).sort().map((key) => [key, plain(value[key])]))

@@ -1,7 +1,5 @@
 // Writes the data that services.mjs opens into the folder `data`. scripts/release-nodes.mjs runs it.
-import { PersistedQueue, RateLimiter } from "@effect/experimental"
 import { PgClient } from "@effect/sql-pg"
-import * as Workflows from "@effect/workflow"
 import { Effect, Redacted, Stream } from "effect"
 import { deepStrictEqual } from "node:assert"
 import { execFileSync } from "node:child_process"
@@ -19,7 +17,7 @@ import { applicationOf, delayedTasks, serialTasks } from "./serviceTypes.mjs"
 import { peersOf, plain } from "./support.mjs"
 
 const { ActorArchive, DistributedLock, DurableActors, KeyValue, Task } = Synod
-const modules = { ...Workflows, ...Synod, ActorQueues, ActorRateLimits, ActorWorkflows, PersistedQueue, RateLimiter }
+const modules = { ...Synod, ActorQueues, ActorRateLimits, ActorWorkflows }
 
 /* oxlint-disable no-restricted-properties -- in 2020, a reminder of the next day is overdue for every reader */
 const [now, offset] = [Date.now, Date.UTC(2020, 0, 1) - Date.now()]
@@ -64,7 +62,7 @@ function* leaveTasks({ attempts, Brittle, Mail, Payment, stateOf }) {
 const fill = async (settings, whileRunning = () => {}, backup = Effect.void) => {
   const recorded = { jobKeys: {} }
   const hasCommit = settings[0].postgresUrl === undefined
-  const onCharge = (order, key) => Effect.zipRight(Effect.sync(() => recorded.jobKeys[order] = key), Effect.never)
+  const onCharge = (order, key) => Effect.andThen(Effect.sync(() => recorded.jobKeys[order] = key), Effect.never)
   const [traps, sprung] = [new Set(), new Set()]
   const hang = (place) => Effect.suspend(() => traps.has(place) ? (sprung.add(place), Effect.never) : Effect.void)
   const application = applicationOf(
@@ -93,7 +91,7 @@ const fill = async (settings, whileRunning = () => {}, backup = Effect.void) => 
 
     const store = yield* KeyValue.KeyValue
     for (const value of ["first", `second \u00e9\u{1F600}`]) yield* store.put(`${id}/changed`, value)
-    yield* Effect.zipRight(store.put(`${id}/deleted`, ""), store.delete(`${id}/deleted`))
+    yield* Effect.andThen(store.put(`${id}/deleted`, ""), store.delete(`${id}/deleted`))
     const { lease } = yield* store.leases.grant("1 hour")
     yield* store.transact({ success: [{ _tag: "Put", key: `${id}/leased`, value: "", lease }] })
     recorded.entries = plain((yield* store.list("")).entries)
@@ -106,7 +104,7 @@ const fill = async (settings, whileRunning = () => {}, backup = Effect.void) => 
   const leaveAt = (trap, work) =>
     Effect.gen(function*() {
       traps.add(trap)
-      yield* Effect.forkDaemon(work)
+      yield* Effect.forkDetach(work)
       yield* until(Effect.sync(() => sprung.has(trap)))
     })
 
@@ -121,7 +119,7 @@ const fill = async (settings, whileRunning = () => {}, backup = Effect.void) => 
     yield* Effect.exit(refund)
     const queue = yield* bounces
     yield* queue.offer("bounced")
-    yield* Effect.flip(queue.take(() => Effect.fail("no such address"), { maxAttempts: 1 }))
+    yield* Effect.flip(queue.take(() => Effect.fail("no such address")))
     recorded.taskKeys = yield* leaveTasks(application)
     yield* backup
     if (hasCommit) {
@@ -141,7 +139,7 @@ const fill = async (settings, whileRunning = () => {}, backup = Effect.void) => 
     )
     await nodes[0].run(Effect.gen(function*() {
       // the events of a deleted actor remain for a minute, and then a tombstone replaces its row
-      if (id === "early") yield* Effect.zipRight(closeTicket, Effect.sleep("65 seconds"))
+      if (id === "early") yield* Effect.andThen(closeTicket, Effect.sleep("65 seconds"))
       yield* writeOrder(id, round)
       yield* writeServices(id)
       if (id === "late") yield* leaveOpen()
