@@ -6,12 +6,11 @@ import * as TestConsole from "effect/testing/TestConsole"
 import * as FastCheck from "fast-check"
 
 const propertyOf = (run) => (name, arbitraries, test, options?) => {
-  const values = Array.isArray(arbitraries) ? FastCheck.tuple(...arbitraries) : FastCheck.record(arbitraries)
-  it(
-    name,
-    (context) =>
-      FastCheck.assert(FastCheck.asyncProperty(values, async (given) => run(test(given, context))), options?.fastCheck)
-  )
+  const property = (context) =>
+    Array.isArray(arbitraries)
+      ? FastCheck.asyncProperty(...arbitraries, async (...given) => run(test(given, context)))
+      : FastCheck.asyncProperty(FastCheck.record(arbitraries), async (given) => run(test(given, context)))
+  it(name, (context) => FastCheck.assert(property(context), options?.fastCheck))
 }
 
 const run = (test) => Effect.runPromise(Effect.scoped(test))

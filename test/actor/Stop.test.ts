@@ -9,7 +9,6 @@ import * as Scope from "effect/Scope"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
-import * as Logger from "../old/Logger.js"
 import { crash, Do, isDone, listen, local, pass, type Ref, Say, scribe, settle } from "./instances.js"
 
 const { tell, unsafeTell } = ActorRef

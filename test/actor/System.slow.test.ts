@@ -1,5 +1,6 @@
 /** The end of an actor system, and the names of its actors. */
 import { describe, expect, it } from "@effect/vitest"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -22,7 +23,10 @@ class Pause extends Actor.Message("Pause", {}) {}
 class Ping extends Actor.Request("Ping", { success: Schema.Number }) {}
 
 /** The TestClock brings a scheduler that gives each task a turn of the event loop. */
-const withoutTestScheduler = Effect.provideService(Scheduler.Scheduler, Scheduler.Scheduler.defaultValue())
+const withoutTestScheduler = Effect.provideService(
+  Scheduler.Scheduler,
+  Context.get(Context.empty(), Scheduler.Scheduler)
+)
 
 describe("closing the system", () => {
   it.effect("law 47: leaves no fiber, timer or listener, with 1,000 busy actors, in a limited number of event loop turns", () =>

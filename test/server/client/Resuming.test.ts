@@ -1,6 +1,7 @@
 /** `park` and `resumeHere`, compared with their twin: `Effect.async`. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Scheduler } from "effect"
+import * as Context from "effect/Context"
 import { currentCaller, park, resumeHere } from "synod/server/client/internal/callers"
 import * as OldScheduler from "../../old/Scheduler.js"
 
@@ -53,7 +54,7 @@ describe("a caller of a batch", () => {
   })
 
   it("runs at once, unless it has a scheduler of its own", () => {
-    assert.deepEqual(answered(Scheduler.Scheduler.defaultValue()).pollUnsafe(), Exit.succeed(1))
+    assert.deepEqual(answered(Context.get(Context.empty(), Scheduler.Scheduler)).pollUnsafe(), Exit.succeed(1))
     const scheduler = new OldScheduler.ControlledScheduler()
     const fiber = answered(scheduler)
     assert.isUndefined(fiber.pollUnsafe())

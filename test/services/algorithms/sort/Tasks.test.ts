@@ -1,5 +1,6 @@
 /** The order in which the tasks of a worker take effect. */
 import { expect, it } from "@effect/vitest"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import * as Scheduler from "effect/Scheduler"
@@ -26,7 +27,7 @@ const shuffledAfter = (steps: number) =>
   Effect.gen(function*() {
     let left = Infinity
     const shouldYield = () => left-- === 0 && 1
-    const scheduler = new Proxy(Scheduler.Scheduler.defaultValue(), {
+    const scheduler = new Proxy(Context.get(Context.empty(), Scheduler.Scheduler), {
       get: (usual, key): unknown => key === "shouldYield" ? shouldYield : Reflect.get(usual, key)
     })
     const results = yield* Queue.unbounded<string>()
