@@ -9,7 +9,6 @@ import { printedOptions } from "../cluster/input/printedCommand.js"
 import * as Microtask from "../fibers/Microtask.js"
 import { checkFile, consistencies, type FileResult, models, parseValue } from "../lab/consistency/CheckFile.js"
 import { formats, ImportError } from "../lab/consistency/Import.js"
-import * as OldEffect from "../old/Effect.js"
 import * as Durations from "../time/Durations.js"
 import { BadInput, CheckFailed, Undecided } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
@@ -82,10 +81,9 @@ export const checkHistory = Command.make("check-history", summary, options, (giv
     const counts = { inconsistent: 0, undecided: 0 }
     for (const file of given.files) {
       const budget = yield* Durations.makeStopwatch
-      const text = yield* OldEffect.timeoutTo(Microtask.disconnect(readText(file)), {
+      const text = yield* Effect.timeoutOrElse(Microtask.disconnect(readText(file)), {
         duration: given.budget,
-        onSuccess: (read) => read,
-        onTimeout: () => undefined
+        orElse: () => Effect.undefined
       })
       // a pending read would keep the process alive until its writer ends
       if (text === undefined && isStandardInput(file)) process.stdin.destroy()

@@ -1,9 +1,9 @@
 /** The output of the command line: reports go to standard output, and progress to standard error. */
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
 import process from "node:process"
 import * as Microtask from "../fibers/Microtask.js"
-import { asLogfmt } from "./internal/output/logfmt.js"
 
 /**
  * Prints one JSON object as a line of standard output.
@@ -134,7 +134,9 @@ export const quoted = (text: string): string =>
  *
  * @category output
  */
-export const loggerLayer: Layer.Layer<never> = asLogfmt((line) => process.stderr.write(`${line}\n`))
+export const loggerLayer: Layer.Layer<never> = Logger.layer([
+  Logger.map(Logger.formatLogFmt, (line) => process.stderr.write(`${line}\n`))
+])
 
 /**
  * Sends what the user's code logs to standard error, so that standard output has only the report.

@@ -1,4 +1,5 @@
 /** `synod simulate PROTOCOL` runs a protocol in the simulator. */
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
@@ -7,7 +8,6 @@ import { clampedMillis } from "../fibers/clamping.js"
 import * as Microtask from "../fibers/Microtask.js"
 import type { Opened } from "../lab/catalogue/scenarios/Catalog.js"
 import * as Faults from "../lab/simulation/Faults.js"
-import * as OldDuration from "../old/Duration.js"
 import { BadInput } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
@@ -168,7 +168,8 @@ const checkLiars = (
 
 const virtualTime = (name: string, text: string): Effect.Effect<number, BadInput> => {
   const millis = millisIn(text) ??
-    OldDuration.decodeUnknown(text).pipe(Option.map(clampedMillis), Option.getOrElse(() => NaN))
+    // `fromInput` refuses other texts
+    Option.match(Duration.fromInput(text as Duration.Input), { onSome: clampedMillis, onNone: () => NaN })
   return millis >= 1 && millis <= 86_400_000
     ? Effect.succeed(Math.floor(millis))
     : new BadInput({

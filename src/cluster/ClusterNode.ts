@@ -31,7 +31,6 @@ import { clampedMillis } from "../fibers/clamping.js"
 import type { Network, NetworkJoinError, NetworkListenError } from "../network/Network.js"
 import type { RecoveryFailed } from "../node/NodeError.js"
 import * as ProtocolNode from "../node/ProtocolNode.js"
-import * as OldStream from "../old/Stream.js"
 import type { ReplicaOptions } from "../services/consensus/ReplicaOptions.js"
 import type { Consensus, StartError } from "../services/consensus/ReplicatedStateMachine.js"
 import type { LogError } from "../services/consensus/SharedLogError.js"
@@ -236,8 +235,8 @@ export interface BackupOptions {
  */
 export const backupStream = (options: BackupOptions = {}): Stream.Stream<Uint8Array, BackupFailed, ClusterNode> => {
   const level = levelOf(options)
-  return OldStream.flatMap(
-    ClusterNode,
+  return Stream.flatMap(
+    Stream.service(ClusterNode),
     ({ backups }) =>
       Stream.concat(backups.stream(level), Stream.drain(Stream.fromEffect(backups.recordComplete(level))))
   )

@@ -1,4 +1,4 @@
-/** Updates of metrics from plain code. Effect 3 has one registry. In Effect 4 the context of a fiber names it. */
+/** Updates of metrics from plain code. The context of a fiber names the registry. */
 import * as Context from "effect/Context"
 import * as Fiber from "effect/Fiber"
 import * as Metric from "effect/Metric"

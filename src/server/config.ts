@@ -64,12 +64,12 @@ export interface NodeConfig extends PemFiles {
 }
 
 const bounded = (min: number, max: number) =>
-  Schema.optional(Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: min, maximum: max }))))
+  Schema.optional(Schema.Int.check(Schema.isBetween({ minimum: min, maximum: max })))
 
 /** The configuration file: JSON, with these optional fields and no others. */
 const File = Schema.Struct({
   cluster: Schema.optional(
-    Schema.String.pipe(Schema.check(Schema.isMinLength(1)), Schema.check(Schema.isMaxLength(255)))
+    Schema.String.check(Schema.isMinLength(1), Schema.isMaxLength(255))
   ),
   id: Schema.optional(Schema.String),
   listen: Schema.optional(Schema.String),
@@ -79,7 +79,7 @@ const File = Schema.Struct({
   join: Schema.optional(Schema.Boolean),
   algorithm: Schema.optional(Schema.String),
   store: Schema.optional(Schema.String),
-  secret: Schema.optional(Schema.String.pipe(Schema.check(Schema.isMaxLength(1024)))),
+  secret: Schema.optional(Schema.String.check(Schema.isMaxLength(1024))),
   tokensFile: Schema.optional(Schema.NonEmptyString),
   tlsCertFile: Schema.optional(Schema.NonEmptyString),
   tlsKeyFile: Schema.optional(Schema.NonEmptyString),

@@ -6,7 +6,7 @@
  * mean `info`: the request may have been executed, or may still be. A failed read never has an effect.
  */
 import * as Schema from "effect/Schema"
-import { describe, status, withMessage, withOnlyMessage } from "./Annotations.js"
+import { status } from "./Annotations.js"
 import { batches, elections, keys, locks } from "./groups.js"
 import { backups, members } from "./operations.js"
 import type { Group } from "./terms.js"
@@ -50,8 +50,8 @@ const quoted = "must be a string; send a number in quotes"
 
 /** What a comparison expects (null means an absent key), and what it then writes. */
 export class Comparison extends Schema.Class<Comparison>("Comparison")({
-  expected: withOnlyMessage(Schema.NullOr(Schema.String), `${quoted}, and null stands for an absent key`),
-  value: withMessage(Schema.String, quoted)
+  expected: Schema.NullOr(Schema.String).annotate({ message: `${quoted}, and null stands for an absent key` }),
+  value: Schema.String.annotate({ message: quoted })
 }) {}
 
 const Size = Schema.Struct({ bytes: Schema.Number, limit: Schema.Number })
@@ -68,48 +68,42 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
   lag: Schema.Number,
   incarnation: Schema.Number,
   restarts: Schema.Number,
-  problem: describe(Schema.NullOr(Schema.String), {
+  problem: Schema.NullOr(Schema.String).annotate({
     description: "why the member cannot serve, for people to read; null while it knows a leader"
   }),
-  sizes: describe(Schema.optional(Schema.Struct({ state: Size, command: Size })), {
+  sizes: Schema.optional(Schema.Struct({ state: Size, command: Size })).annotate({
     description: "size of the store in a snapshot, and of the largest command that was proposed at this member; " +
       "in bytes, with their limits"
   }),
-  events: describe(Schema.optional(Schema.Array(Schema.Struct({ time: Schema.String, message: Schema.String }))), {
+  events: Schema.optional(Schema.Array(Schema.Struct({ time: Schema.String, message: Schema.String }))).annotate({
     description: "the last changes of the leader and of the members, the oldest first"
   }),
-  catchUp: describe(
-    Schema.optional(Schema.Struct({
-      from: Schema.String,
-      bytes: Schema.Number,
-      pages: Schema.Number,
-      totalBytes: Schema.Number,
-      problem: describe(Schema.optional(Schema.String), { description: "why the transfer makes no progress" })
-    })),
-    {
-      description: "progress while the member receives a large store from another member; absent otherwise"
-    }
-  ),
-  repair: describe(
-    Schema.optional(Schema.Struct({
-      damage: Schema.String,
-      setAside: Schema.Array(Schema.String),
-      isComplete: Schema.Boolean
-    })),
-    {
-      description: "the present or last repair of damaged data, with the files that were set aside; absent without one"
-    }
-  ),
+  catchUp: Schema.optional(Schema.Struct({
+    from: Schema.String,
+    bytes: Schema.Number,
+    pages: Schema.Number,
+    totalBytes: Schema.Number,
+    problem: Schema.optional(Schema.String).annotate({ description: "why the transfer makes no progress" })
+  })).annotate({
+    description: "progress while the member receives a large store from another member; absent otherwise"
+  }),
+  repair: Schema.optional(Schema.Struct({
+    damage: Schema.String,
+    setAside: Schema.Array(Schema.String),
+    isComplete: Schema.Boolean
+  })).annotate({
+    description: "the present or last repair of damaged data, with the files that were set aside; absent without one"
+  }),
   members: Schema.Array(Schema.Struct({
     node: Schema.String,
     role: Schema.Literals(["voter", "learner", "leaving"]),
-    protocol: describe(Schema.optional(Schema.Number), {
+    protocol: Schema.optional(Schema.Number).annotate({
       description: "the version of the network protocol that the member speaks"
     }),
-    isForeign: describe(Schema.optional(Schema.Boolean), {
+    isForeign: Schema.optional(Schema.Boolean).annotate({
       description: "set if its data belong to another cluster of the same name"
     }),
-    hasSameSchemas: describe(Schema.optional(Schema.Boolean), {
+    hasSameSchemas: Schema.optional(Schema.Boolean).annotate({
       description: "whether its Schemas are those of the member that answers"
     }),
     match: Schema.optional(Schema.Number),
@@ -134,7 +128,7 @@ export class Unhealthy extends Schema.TaggedError<Unhealthy>()(
   {
     status: Schema.Literals(["no leader", "restarting", "stopped", "draining"]),
     node: Schema.String,
-    problem: describe(Schema.optional(Schema.String), { description: "the reason, as text for people" })
+    problem: Schema.optional(Schema.String).annotate({ description: "the reason, as text for people" })
   },
   status(503, "the member cannot serve now")
 ) {}

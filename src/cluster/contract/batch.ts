@@ -26,7 +26,7 @@ export const Operation = Schema.Union([
 
 /** Independent operations. A string is a get of this key. */
 export class Batch extends Schema.Class<Batch>("Batch")({
-  operations: Schema.Array(Schema.Union([Operation, String])).pipe(Schema.check(Schema.isMaxLength(maxBatch)))
+  operations: Schema.Array(Schema.Union([Operation, String])).check(Schema.isMaxLength(maxBatch))
 }) {}
 
 /** What became of an operation: its result, or its own error. */

@@ -1,6 +1,6 @@
 /** The routes that concern many keys: listing and watching. */
 import * as Schema from "effect/Schema"
-import { status, withMessage } from "./Annotations.js"
+import { status } from "./Annotations.js"
 import type { Route } from "./terms.js"
 import {
   BadRequest,
@@ -82,7 +82,7 @@ const Operations = Schema.optional(
     Schema.TaggedStruct("Get", { key: Key }),
     Schema.TaggedStruct("Delete", { key: Key }),
     Schema.TaggedStruct("Put", { key: Key, value: Schema.String, ...about })
-  ])).pipe(Schema.check(Schema.isMaxLength(maxOperations)))
+  ])).check(Schema.isMaxLength(maxOperations))
 )
 
 const is = Schema.optional(Schema.Literals(["=", "!=", "<", ">"]))
@@ -98,7 +98,7 @@ export class Transaction extends Schema.Class<Transaction>("Transaction")({
         is,
         value: Schema.Number
       })
-    ])).pipe(Schema.check(Schema.isMaxLength(maxOperations)))
+    ])).check(Schema.isMaxLength(maxOperations))
   ),
   success: Operations,
   failure: Operations
@@ -116,10 +116,9 @@ export class Transacted extends Schema.Class<Transacted>("Transacted")({
 }) {}
 
 /** The time to live of a lease. */
-export const Seconds = withMessage(
-  Schema.Int.pipe(Schema.check(Schema.isBetween({ minimum: 1, maximum: 31_536_000 }))),
-  "is a whole number of seconds from 1 to 31536000"
-)
+export const Seconds = Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 31_536_000 })).annotate({
+  message: "is a whole number of seconds from 1 to 31536000"
+})
 
 /** A new lease. */
 export class LeaseOptions extends Schema.Class<LeaseOptions>("LeaseOptions")({ ttl: Seconds }) {}

@@ -1,7 +1,7 @@
 /** The routes for locks and for elections, which are locks with a value that others can read. */
 import * as Schema from "effect/Schema"
 import * as Utf8 from "../../core/Utf8.js"
-import { describe, status, text } from "./Annotations.js"
+import { status, text } from "./Annotations.js"
 import { LeaseId, LeaseNotFound, Seconds } from "./keys.js"
 import type { Route } from "./terms.js"
 import {
@@ -38,8 +38,8 @@ const Waiting = query({
 export class Claim extends Schema.Class<Claim>("Claim")({
   ttl: Schema.optional(Seconds),
   lease: Schema.optional(Schema.Int),
-  value: describe(Schema.optional(Schema.String), { description: "what others see of the holder, such as its name" }),
-  keepPlace: describe(Schema.optional(Schema.Boolean), {
+  value: Schema.optional(Schema.String).annotate({ description: "what others see of the holder, such as its name" }),
+  keepPlace: Schema.optional(Schema.Boolean).annotate({
     description: "keeps the place in the queue after the wait: ask again with the same lease"
   })
 }) {}

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import { isNodeId } from "../../core/NodeId.js"
-import { says, status, text } from "./Annotations.js"
+import { status, text } from "./Annotations.js"
 import type { Group } from "./terms.js"
 import { Deadline, inPath, MaybeExecuted, NotExecuted, parameter, query, Reading, segments } from "./terms.js"
 
@@ -40,7 +40,7 @@ const memberPath = segments({ node: inPath(Member) })
 
 const newMemberPath = segments({ node: inPath(NewMember) })
 
-const Force = says(Schema.Literals(["true", "false"]), "force is true or false").pipe(
+const Force = Schema.Literals(["true", "false"]).annotate({ message: "force is true or false" }).pipe(
   Schema.decodeTo(
     Schema.Boolean,
     SchemaTransformation.transform({
@@ -58,7 +58,7 @@ const Changing = query({
 const Adding = query({
   ...Changing.fields,
   role: parameter(
-    says(Schema.Literals(["voter", "learner"]), "a role is voter or learner"),
+    Schema.Literals(["voter", "learner"]).annotate({ message: "a role is voter or learner" }),
     "defaults to voter: the node votes as soon as it has caught up"
   )
 })

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema"
 import * as SchemaTransformation from "effect/SchemaTransformation"
 import * as Utf8 from "../../core/Utf8.js"
-import { describe, says, status, text, withMessage } from "./Annotations.js"
+import { status, text } from "./Annotations.js"
 
 /** Maximum size of a key in UTF-8 bytes. */
 export const maxKeyBytes = 1024
@@ -50,32 +50,29 @@ export const pathProblem = (name: string): string | undefined => {
 
 /** A whole number in a path or a query. */
 export const wholeNumber = (least: number, most: number, expected: string): Schema.Codec<number, string> =>
-  says(
-    withMessage(Schema.NumberFromString.pipe(Schema.check(Schema.isInt())), expected).pipe(
-      Schema.check(Schema.isBetween({ minimum: least, maximum: most }))
-    ),
-    expected
+  Schema.NumberFromString.check(
+    Schema.isInt({ message: expected }),
+    Schema.isBetween({ minimum: least, maximum: most }, { message: expected })
   )
 
 /** An optional parameter of a query. */
 export const parameter = <A, I>(schema: Schema.Codec<A, I>, description: string) =>
-  describe(Schema.optionalKey(schema), { description })
+  Schema.optionalKey(schema).annotate({ description })
 
 /** The parameters of a query. */
 export const query = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
-  describe(Schema.Struct(fields), { title: "query" })
+  Schema.Struct(fields).annotate({ title: "query" })
 
 /** The parameters of a path. */
 export const segments = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
-  describe(Schema.Struct(fields), { title: "path" })
+  Schema.Struct(fields).annotate({ title: "path" })
 
 const Millis = wholeNumber(1, 60_000, "a deadline is a whole number of milliseconds from 1 to 60000")
 
 /** The consistency of a read. */
-export const Level = says(
-  Schema.Literals(["linearizable", "sequential", "stale"]),
-  "a level is linearizable, sequential or stale"
-)
+export const Level = Schema.Literals(["linearizable", "sequential", "stale"]).annotate({
+  message: "a level is linearizable, sequential or stale"
+})
 
 /** The option of every request. */
 export const Deadline = query({

@@ -1,4 +1,4 @@
-/** The endpoints of an HttpApi as data. The editions build and serve an HttpApi in different ways: see `HttpApis`. */
+/** The endpoints of an HttpApi as data. `HttpApis` builds and serves them. */
 import type * as Effect from "effect/Effect"
 import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import type { HttpServerResponse } from "effect/http/HttpServerResponse"

@@ -1,6 +1,6 @@
 /**
  * Serves an app of Effect on the limited connections of `createServer`. The server of `@effect/platform-node` ends a
- * failed stream as if it were complete, and applications of Effect 4 need not have that package.
+ * failed stream as if it were complete, and applications need not have that package.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

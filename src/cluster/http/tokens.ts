@@ -20,9 +20,7 @@ const included: Readonly<Record<Role, ReadonlyArray<Role>>> = {
 
 const Token = Schema.Struct({
   name: Schema.NonEmptyString,
-  token: Schema.String.pipe(
-    Schema.check(Schema.isPattern(/^[\x21-\x7e]{16,1024}$/))
-  ),
+  token: Schema.String.check(Schema.isPattern(/^[\x21-\x7e]{16,1024}$/)),
   /** Without a prefix, the role holds for all keys. */
   grants: Schema.Array(Schema.Struct({ role: Schema.Literals(roles), prefix: Schema.optional(Schema.String) }))
 })

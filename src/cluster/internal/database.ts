@@ -16,7 +16,7 @@ import type { InvalidSettings } from "./settings/settings.js"
 
 const defaultConnections = 6
 
-/** The option would override the URL on Effect 4. */
+/** The option would override the URL. */
 export const configOf = ({ url }: Database): PgClients.PgPoolConfig =>
   /[?&]application_name=/.test(Redacted.value(url)) ? { url } : { url, applicationName: "synod" }
 

@@ -63,11 +63,7 @@ export const writerOf = (
         onSuccess: () => void ([saved, failure] = [text, undefined])
       })
     })
-    // Effect 3 forgets an interruption that arrives during a later finalizer of a scope, and this loop would then never end
-    const apart = Effect.uninterruptible(
-      Effect.flatMap(Microtask.forkChild(Effect.uninterruptible(save)), Microtask.awaitFiber)
-    )
-    const saving = Microtask.forever(Effect.andThen(Queue.take(requests), apart))
-    yield* Microtask.forkScoped(Effect.interruptible(saving))
+    const saving = Microtask.forever(Effect.andThen(Queue.take(requests), Effect.uninterruptible(save)))
+    yield* Microtask.forkScoped(saving)
     return { request: () => void Queue.offerUnsafe(requests, undefined), failure: () => failure }
   })

@@ -33,7 +33,6 @@ import * as Redacted from "effect/Redacted"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { clampedMillis } from "../../fibers/clamping.js"
-import * as OldEffect from "../../old/Effect.js"
 import type { InvalidEndpoint } from "./ClientError.js"
 import type { Elections } from "./internal/elections.js"
 import * as elections from "./internal/elections.js"
@@ -266,7 +265,8 @@ export const layerConfig = (
  * @since 0.2.0
  * @category operations
  */
-export const get = OldEffect.serviceFunctionEffect(Client, (client) => client.get)
+export const get = (...args: Parameters<ClientService["get"]>) =>
+  Effect.flatMap(Client, (client) => client.get(...args))
 
 /**
  * Writes the value of a key. Returns when the write is committed.
@@ -281,7 +281,8 @@ export const get = OldEffect.serviceFunctionEffect(Client, (client) => client.ge
  * @since 0.2.0
  * @category operations
  */
-export const put = OldEffect.serviceFunctionEffect(Client, (client) => client.put)
+export const put = (...args: Parameters<ClientService["put"]>) =>
+  Effect.flatMap(Client, (client) => client.put(...args))
 
 /**
  * Writes a value if the present value is the expected one. `null` means that the key must be absent.
@@ -300,7 +301,8 @@ export const put = OldEffect.serviceFunctionEffect(Client, (client) => client.pu
  * @since 0.2.0
  * @category operations
  */
-export const compareAndSet = OldEffect.serviceFunctionEffect(Client, (client) => client.compareAndSet)
+export const compareAndSet = (...args: Parameters<ClientService["compareAndSet"]>) =>
+  Effect.flatMap(Client, (client) => client.compareAndSet(...args))
 
 /**
  * Compares any number of keys, and then reads and writes others, in one atomic step. Executes `success` if all
@@ -321,7 +323,8 @@ export const compareAndSet = OldEffect.serviceFunctionEffect(Client, (client) =>
  * @since 0.2.0
  * @category operations
  */
-export const transact = OldEffect.serviceFunctionEffect(Client, (client) => client.transact)
+export const transact = (...args: Parameters<ClientService["transact"]>) =>
+  Effect.flatMap(Client, (client) => client.transact(...args))
 
 /**
  * Lists all keys with a prefix at one revision, or a page of them if you give a `limit`. Fails with `Compacted` if the
@@ -338,7 +341,8 @@ export const transact = OldEffect.serviceFunctionEffect(Client, (client) => clie
  * @since 0.2.0
  * @category operations
  */
-export const list = OldEffect.serviceFunctionEffect(Client, (client) => client.list)
+export const list = (...args: Parameters<ClientService["list"]>) =>
+  Effect.flatMap(Client, (client) => client.list(...args))
 
 /**
  * Deletes a key. Returns whether the store had it.
@@ -353,7 +357,8 @@ export const list = OldEffect.serviceFunctionEffect(Client, (client) => client.l
  * @since 0.2.0
  * @category operations
  */
-const remove = OldEffect.serviceFunctionEffect(Client, (client) => client.delete)
+const remove = (...args: Parameters<ClientService["delete"]>) =>
+  Effect.flatMap(Client, (client) => client.delete(...args))
 
 export { remove as delete }
 

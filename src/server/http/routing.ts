@@ -93,7 +93,7 @@ const decoded = (
   schema === undefined ? Effect.void : Effect.mapError(Schema.decodeUnknownEffect(schema)(texts), ({ issue }) => {
     const { message, path } = listIssues(issue)[0]! // each error has an issue
     const name = String(path[0])
-    // no message of Effect 4 shows the input
+    // the messages of Schema do not show the input
     const given = `, got ${JSON.stringify(texts[name])}`
     return badRequest(`${name}: ${message}${message.includes(", got ") || given.length > maxQuoted ? "" : given}`)
   })

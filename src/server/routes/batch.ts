@@ -8,14 +8,14 @@ import * as Exit from "effect/Exit"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as EffectResult from "effect/Result"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Api from "../../cluster/contract/api.js"
 import { leaving, unreadRefusal } from "../../cluster/http/budget.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import { entryOf } from "../../protocols/key-value/Entries.js"
-import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
+import type { Command, Result as Applied } from "../../protocols/key-value/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { KeyValueService } from "../../services/key-value/KeyValue.js"
 import { badRequest, bodyOf, failure, halfKey, maxComparisonBytes, plainList, tooLarge } from "../http/refusals.js"
@@ -40,13 +40,13 @@ export type ExecuteBatch = (
   body: string,
   headers: Headers,
   timeoutMillis: number | undefined,
-  onDone: (answer: EffectResult.Result<Executed, Api.BadRequest | Api.TooLarge>) => void
+  onDone: (answer: Result.Result<Executed, Api.BadRequest | Api.TooLarge>) => void
 ) => void
 
 export const executing =
   (store: KeyValueService, maxValueBytes: number, may: May): ExecuteBatch => (body, headers, timeoutMillis, onDone) => {
-    const read = EffectResult.map(readBatch(body), ({ operations }) => operations.map(inFull))
-    if (EffectResult.isFailure(read)) return onDone(EffectResult.fail(read.failure))
+    const read = Result.map(readBatch(body), ({ operations }) => operations.map(inFull))
+    if (Result.isFailure(read)) return onDone(Result.fail(read.failure))
     const operations = read.success
     const refusal = (operation: Operation): Outcome | undefined => {
       const role = operation._tag === "Get" ? "read" : "write"
@@ -61,8 +61,8 @@ export const executing =
     executeAll(store, operations, { isShort, refusal, room, timeoutMillis }, (outcomes) =>
       onDone(
         room.refusal === tooLargeOutcome && operations.every(({ _tag }) => _tag === "Get")
-          ? EffectResult.fail(answerTooLarge)
-          : EffectResult.succeed({ contentType, body: { outcomes } })
+          ? Result.fail(answerTooLarge)
+          : Result.succeed({ contentType, body: { outcomes } })
       ))
   }
 
@@ -211,7 +211,7 @@ const write = (
   tell: Tell
 ): void => {
   const { _tag, key } = operation
-  const propose = (command: Command, onResult: (result: Result) => Outcome): void =>
+  const propose = (command: Command, onResult: (result: Applied) => Outcome): void =>
     replica.unsafePropose(
       command,
       (outcome) => tell(Exit.isSuccess(outcome) ? onResult(outcome.value) : refusalBy(outcome.cause)),

@@ -9,7 +9,7 @@
 import * as Cause from "effect/Cause"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
-import * as EffectResult from "effect/Result"
+import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import type * as Http from "node:http"
@@ -17,7 +17,7 @@ import { statusOf } from "../../cluster/contract/Annotations.js"
 import * as Api from "../../cluster/contract/api.js"
 import type { Answer } from "../../cluster/http/answer.js"
 import { entryOf } from "../../protocols/key-value/Entries.js"
-import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
+import type { Command, Result as Applied } from "../../protocols/key-value/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/consensus/ReplicatedStateMachine.js"
 import type { KeyValueService } from "../../services/key-value/KeyValue.js"
 import { comparisonOf, failure, maxComparisonBytes, unreadable } from "../http/refusals.js"
@@ -49,7 +49,7 @@ export const make = (
   executeBatch: ExecuteBatch
 ): Serve => {
   const together = gathering()
-  const propose = ({ answer, query }: Asked, command: Command, onResult: (result: Result) => void): void =>
+  const propose = ({ answer, query }: Asked, command: Command, onResult: (result: Applied) => void): void =>
     together(answer.guard(() =>
       replica.unsafePropose(
         command,
@@ -87,7 +87,7 @@ export const make = (
       withText(asked, maxComparisonBytes(maxValueBytes), (body) => {
         const { answer, key } = asked
         const comparison = comparisonOf(body, maxValueBytes)
-        if (EffectResult.isFailure(comparison)) return refuse(answer, comparison.failure)
+        if (Result.isFailure(comparison)) return refuse(answer, comparison.failure)
         const { expected, value } = comparison.success
         propose(
           asked,
@@ -156,7 +156,7 @@ const batching =
             request.headers as Record<string, string>,
             undefined,
             answer.guard((outcome) => {
-              if (EffectResult.isFailure(outcome)) return refuse(answer, outcome.failure)
+              if (Result.isFailure(outcome)) return refuse(answer, outcome.failure)
               const { body, contentType } = outcome.success
               respond(answer, executed, JSON.stringify(body), contentType)
             })
@@ -227,7 +227,7 @@ const compared = as(Api.Compared)
 const executed = statusOf(Api.Outcomes)
 const absent = as(Api.KeyNotFound)
 
-/** It has its fields in the order of the Schema, which depends on the edition. */
+/** It has its fields in the order in which the Schema writes them. */
 const notFound = Schema.encodeSync(Api.KeyNotFound)(new Api.KeyNotFound({ key: "" }))
 
 const Refusal = Schema.Union([Api.BadRequest, Api.TooLarge, Api.NotExecuted, Api.MaybeExecuted])

@@ -4,7 +4,6 @@ import * as Result from "effect/Result"
 import * as Stream from "effect/Stream"
 import * as Api from "../../cluster/contract/api.js"
 import * as NodeId from "../../core/NodeId.js"
-import * as OldStream from "../../old/Stream.js"
 import type { Command, Store } from "../../protocols/key-value/KeyValue.js"
 import type { HasTail } from "../../services/consensus/internal/replica/logTail.js"
 import { readTail } from "../../services/consensus/internal/replica/logTail.js"
@@ -122,7 +121,7 @@ export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options)
         const { log, snapshot } = yield* Effect.acquireRelease(taken, (open) => Effect.sync(open.snapshot.close))
         const pieces = Stream.fromEffect(snapshot.count).pipe(
           Stream.map((keys) => backupOf(snapshot, { cluster, node, keys, log })),
-          OldStream.flatMap((backup) => Stream.fromIteratorSucceed(backup, 1)),
+          Stream.flatMap((backup) => Stream.fromIteratorSucceed(backup, 1)),
           Stream.tap(() => turn)
         )
         return streaming((write) => Stream.runForEach(pieces, write), { "content-type": "application/x-ndjson" })

@@ -29,10 +29,10 @@
 import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/Config"
 import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
-import * as OldEffect from "../../old/Effect.js"
 import type { Storage } from "../../storage/Storage.js"
 import type { StartError } from "../consensus/ReplicatedStateMachine.js"
 import { type NodeLayer, rebuiltOnNode } from "../internal/onNode.js"
@@ -149,7 +149,8 @@ export {
  * @since 0.2.0
  * @category operations
  */
-export const breadthFirstSearch = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.breadthFirstSearch)
+export const breadthFirstSearch = (...args: Parameters<DistributedGraphService["breadthFirstSearch"]>) =>
+  Effect.flatMap(DistributedGraph, (graph) => graph.breadthFirstSearch(...args))
 
 /**
  * Returns the smallest sum of weights on a path from a vertex to each other one.
@@ -164,7 +165,8 @@ export const breadthFirstSearch = OldEffect.serviceFunctionEffect(DistributedGra
  * @since 0.2.0
  * @category operations
  */
-export const shortestPaths = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.shortestPaths)
+export const shortestPaths = (...args: Parameters<DistributedGraphService["shortestPaths"]>) =>
+  Effect.flatMap(DistributedGraph, (graph) => graph.shortestPaths(...args))
 
 /**
  * Returns the connected component of each vertex, named after its smallest vertex.
@@ -179,7 +181,8 @@ export const shortestPaths = OldEffect.serviceFunctionEffect(DistributedGraph, (
  * @since 0.2.0
  * @category operations
  */
-export const components = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.components)
+export const components = (...args: Parameters<DistributedGraphService["components"]>) =>
+  Effect.flatMap(DistributedGraph, (graph) => graph.components(...args))
 
 /**
  * Returns the PageRank of each vertex.
@@ -194,7 +197,8 @@ export const components = OldEffect.serviceFunctionEffect(DistributedGraph, (gra
  * @since 0.2.0
  * @category operations
  */
-export const pageRank = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.pageRank)
+export const pageRank = (...args: Parameters<DistributedGraphService["pageRank"]>) =>
+  Effect.flatMap(DistributedGraph, (graph) => graph.pageRank(...args))
 
 /**
  * Returns the community of each vertex, by label propagation.
@@ -209,7 +213,8 @@ export const pageRank = OldEffect.serviceFunctionEffect(DistributedGraph, (graph
  * @since 0.2.0
  * @category operations
  */
-export const communities = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.communities)
+export const communities = (...args: Parameters<DistributedGraphService["communities"]>) =>
+  Effect.flatMap(DistributedGraph, (graph) => graph.communities(...args))
 
 /**
  * Returns the local clustering coefficient of each vertex.
@@ -224,7 +229,8 @@ export const communities = OldEffect.serviceFunctionEffect(DistributedGraph, (gr
  * @since 0.2.0
  * @category operations
  */
-export const clustering = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.clustering)
+export const clustering = (...args: Parameters<DistributedGraphService["clustering"]>) =>
+  Effect.flatMap(DistributedGraph, (graph) => graph.clustering(...args))
 
 /**
  * Runs a vertex program of the option `programs`, and returns its value for each vertex.
@@ -239,4 +245,5 @@ export const clustering = OldEffect.serviceFunctionEffect(DistributedGraph, (gra
  * @since 0.2.0
  * @category operations
  */
-export const run = OldEffect.serviceFunctionEffect(DistributedGraph, (graph) => graph.run)
+export const run = (...args: Parameters<DistributedGraphService["run"]>) =>
+  Effect.flatMap(DistributedGraph, (graph) => graph.run(...args))

@@ -47,7 +47,6 @@ import { clampedMillis } from "../../fibers/clamping.js"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
 import * as ProtocolNode from "../../node/ProtocolNode.js"
-import * as OldEffect from "../../old/Effect.js"
 import type { KindName, RecordName } from "../../protocols/sort/Kinds.js"
 import * as Kinds from "../../protocols/sort/Kinds.js"
 import * as Sort from "../../protocols/sort/Sort.js"
@@ -267,7 +266,8 @@ export const layerConfig = (
  * @since 0.2.0
  * @category operations
  */
-export const run = OldEffect.serviceFunctionEffect(DistributedSort, (sort) => sort.run)
+export const run = (...args: Parameters<DistributedSortService["run"]>) =>
+  Effect.flatMap(DistributedSort, (sort) => sort.run(...args))
 
 /**
  * Sorts a stream by way of a temporary dataset.

@@ -34,7 +34,6 @@ import * as Stream from "effect/Stream"
 import { clampedMillis } from "../../fibers/clamping.js"
 import { configured } from "../../network/internal/config.js"
 import type { Network } from "../../network/Network.js"
-import * as OldEffect from "../../old/Effect.js"
 import * as Heartbeat from "../../protocols/failure-detector/Heartbeat.js"
 import * as Patience from "../../protocols/failure-detector/Patience.js"
 import * as Swim from "../../protocols/failure-detector/Swim.js"
@@ -326,7 +325,8 @@ export const changes = Stream.unwrap(Effect.map(FailureDetector, (detector) => d
  * @since 0.2.0
  * @category operations
  */
-export const opinion = OldEffect.serviceFunctionEffect(FailureDetector, (detector) => detector.opinion)
+export const opinion = (...args: Parameters<FailureDetectorService["opinion"]>) =>
+  Effect.flatMap(FailureDetector, (detector) => detector.opinion(...args))
 
 /**
  * Watches another node. The detector of that node must also watch this one.
@@ -341,7 +341,8 @@ export const opinion = OldEffect.serviceFunctionEffect(FailureDetector, (detecto
  * @since 0.2.0
  * @category operations
  */
-export const watch = OldEffect.serviceFunctionEffect(FailureDetector, (detector) => detector.watch)
+export const watch = (...args: Parameters<FailureDetectorService["watch"]>) =>
+  Effect.flatMap(FailureDetector, (detector) => detector.watch(...args))
 
 /**
  * Stops watching a node that has left permanently.
@@ -356,4 +357,5 @@ export const watch = OldEffect.serviceFunctionEffect(FailureDetector, (detector)
  * @since 0.2.0
  * @category operations
  */
-export const forget = OldEffect.serviceFunctionEffect(FailureDetector, (detector) => detector.forget)
+export const forget = (...args: Parameters<FailureDetectorService["forget"]>) =>
+  Effect.flatMap(FailureDetector, (detector) => detector.forget(...args))

@@ -21,7 +21,6 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import { onEach } from "../../fibers/Instances.js"
-import * as OldStream from "../../old/Stream.js"
 import { leaderOf } from "../../protocols/failure-detector/Omega.js"
 import { TermHold, type Terms, termsByReplica } from "../consensus/internal/replica/client/Terms.js"
 import { type Replica, type Status, Unavailable } from "../consensus/ReplicatedStateMachine.js"
@@ -211,11 +210,11 @@ const make = (
     whileLeading: (effect) =>
       changes.pipe(
         Stream.mapError(() => new ElectionEnded({ node })),
-        OldStream.flatMap(({ isSelf, term }) => {
+        Stream.switchMap(({ isSelf, term }) => {
           if (!isSelf) return Stream.empty
           const body = effect(term)
           return Stream.fromEffect(terms === undefined || term === undefined ? body : fenced(body, terms, term, leader))
-        }, { switch: true }),
+        }),
         Stream.runHead,
         Effect.map(Option.getOrThrow) // the changes fail, and never end
       )

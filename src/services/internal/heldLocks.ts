@@ -93,7 +93,7 @@ const without = (chain: Chain | undefined, lock: HeldLock): Chain | undefined =>
   return others.reduceRight<Chain | undefined>((around, one) => ({ lock: one, around }), undefined)
 }
 
-/** True if forks do not inherit the lock. A FiberRef does not leave a layer, a span or the fiber of a timeout. */
+/** True if forks do not inherit the lock. A reference does not leave a layer, a span or the fiber of a timeout. */
 const isUntraceable = ({ fiber, lock }: Acquisition): boolean =>
   fiber.pollUnsafe() !== undefined || !locksIn(fiber.getRef(acquired)).includes(lock)
 

@@ -23,7 +23,6 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { onEach } from "../../fibers/Instances.js"
 import * as Microtask from "../../fibers/Microtask.js"
-import * as OldEffect from "../../old/Effect.js"
 import type { Entry } from "../../protocols/key-value/Entries.js"
 import { entryOf } from "../../protocols/key-value/Entries.js"
 import type * as Semantics from "../../protocols/key-value/KeyValue.js"
@@ -211,7 +210,8 @@ export const layer = KeyValue.layer
  * @since 0.2.0
  * @category operations
  */
-export const get = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.get)
+export const get = (...args: Parameters<KeyValueService["get"]>) =>
+  Effect.flatMap(KeyValue, (store) => store.get(...args))
 
 /**
  * Writes a key. Returns when the write is committed. Fails with `Unavailable` if nothing was written, and with
@@ -233,7 +233,8 @@ export const get = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.ge
  * @since 0.2.0
  * @category operations
  */
-export const put = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.put)
+export const put = (...args: Parameters<KeyValueService["put"]>) =>
+  Effect.flatMap(KeyValue, (store) => store.put(...args))
 
 /**
  * Writes a value if the present one is the expected one. `null` expects an absent key.
@@ -248,7 +249,8 @@ export const put = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.pu
  * @since 0.2.0
  * @category operations
  */
-export const compareAndSet = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.compareAndSet)
+export const compareAndSet = (...args: Parameters<KeyValueService["compareAndSet"]>) =>
+  Effect.flatMap(KeyValue, (store) => store.compareAndSet(...args))
 
 /**
  * Lists all keys with a prefix, or a page of them if you give a `limit`.
@@ -270,7 +272,8 @@ export const compareAndSet = OldEffect.serviceFunctionEffect(KeyValue, (store) =
  * @since 0.2.0
  * @category operations
  */
-export const list = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.list)
+export const list = (...args: Parameters<KeyValueService["list"]>) =>
+  Effect.flatMap(KeyValue, (store) => store.list(...args))
 
 /**
  * Watches a key, or all keys with a prefix.
@@ -316,7 +319,8 @@ export const watch = (options?: WatchOptions): Stream.Stream<Change, Compacted |
  * @since 0.2.0
  * @category operations
  */
-export const entry = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.entry)
+export const entry = (...args: Parameters<KeyValueService["entry"]>) =>
+  Effect.flatMap(KeyValue, (store) => store.entry(...args))
 
 /**
  * Compares several keys, and then reads and writes several keys, as one command.
@@ -339,7 +343,8 @@ export const entry = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.
  * @since 0.2.0
  * @category operations
  */
-const transactHere = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.transact)
+const transactHere = (...args: Parameters<KeyValueService["transact"]>) =>
+  Effect.flatMap(KeyValue, (store) => store.transact(...args))
 
 export { transactHere as transact }
 
@@ -356,7 +361,8 @@ export { transactHere as transact }
  * @since 0.2.0
  * @category operations
  */
-const remove = OldEffect.serviceFunctionEffect(KeyValue, (store) => store.delete)
+const remove = (...args: Parameters<KeyValueService["delete"]>) =>
+  Effect.flatMap(KeyValue, (store) => store.delete(...args))
 
 export { remove as delete }
 

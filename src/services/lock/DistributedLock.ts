@@ -36,7 +36,6 @@ import * as Layer from "effect/Layer"
 import { clampedMillis } from "../../fibers/clamping.js"
 import { configured } from "../../network/internal/config.js"
 import { Network } from "../../network/Network.js"
-import * as OldEffect from "../../old/Effect.js"
 import type { Command, Owner, Result, State } from "../../protocols/lock/index.js"
 import { sole } from "../consensus/internal/replica/soleReplica.js"
 import { Consensus, machine, type Replica, type StartError } from "../consensus/ReplicatedStateMachine.js"
@@ -215,7 +214,8 @@ export const withLock =
  * @since 0.2.0
  * @category operations
  */
-export const acquire = OldEffect.serviceFunctionEffect(DistributedLock, (locks) => locks.acquire)
+export const acquire = (...args: Parameters<DistributedLockService["acquire"]>) =>
+  Effect.flatMap(DistributedLock, (locks) => locks.acquire(...args))
 
 /**
  * Acquires a lock if it is free, until the Scope closes.
@@ -231,7 +231,8 @@ export const acquire = OldEffect.serviceFunctionEffect(DistributedLock, (locks) 
  * @since 0.2.0
  * @category operations
  */
-export const tryAcquire = OldEffect.serviceFunctionEffect(DistributedLock, (locks) => locks.tryAcquire)
+export const tryAcquire = (...args: Parameters<DistributedLockService["tryAcquire"]>) =>
+  Effect.flatMap(DistributedLock, (locks) => locks.tryAcquire(...args))
 
 /**
  * Runs an effect without the protection of the locks that this fiber holds. Its writes take effect even after those are lost, and it

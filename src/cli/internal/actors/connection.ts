@@ -14,7 +14,6 @@ import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { type Input, type Name, type Output, type Route, routes } from "../../../cluster/contract/actors/api.js"
 import * as Microtask from "../../../fibers/Microtask.js"
-import * as OldStream from "../../../old/Stream.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import { status } from "../../Output.js"
 import {
@@ -100,7 +99,7 @@ export const connect = (given: Given & { readonly timeout: number }): Effect.Eff
               _tag: "Cut",
               message: "the download broke off; see the log of the node"
             })),
-            OldStream.timeoutFail(onTimeout, duration),
+            Stream.timeoutOrElse({ duration, orElse: () => Stream.failSync(onTimeout) }),
             Stream.mapError((error) => new CheckFailed({ message: explain(url, error) }))
           )))
     }

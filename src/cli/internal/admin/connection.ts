@@ -1,7 +1,9 @@
 /** How `synod admin` reaches the members of a cluster: their endpoints, the token and the certificates. */
+import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as HttpClient from "effect/http/HttpClient"
+import { type HttpClientError, isHttpClientError } from "effect/http/HttpClientError"
 import * as HttpClientRequest from "effect/http/HttpClientRequest"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
@@ -18,11 +20,9 @@ import { mistakeIn } from "../../../core/internal/certificates.js"
 import { isExposed, isLoopbackHost } from "../../../core/internal/exposure.js"
 import { entriesOf, unwrapped, variableIn } from "../../../core/internal/settingText.js"
 import { Unreadable } from "../../../server/client/internal/failures.js"
-import { type HttpError, isHttpError, isTransport, statusOf } from "../../../server/client/internal/httpErrors.js"
 import { requests } from "../../../server/client/internal/requests.js"
 import { BadInput, CheckFailed, Undecided } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
-import { clientOf } from "./httpAgents.js"
 
 const file = (name: string, what: string) => Options.text(name).pipe(Options.withDescription(what), Options.optional)
 
@@ -110,8 +110,9 @@ export const httpOf = (given: Given): Effect.Effect<HttpClient.HttpClient, BadIn
       const { part, problem } = mistake
       return yield* new BadInput({ message: `--${part}: ${Option.getOrElse(given[part], () => "")}: ${problem}` })
     }
+    const agent = yield* NodeHttpClient.makeAgent(texts)
     return HttpClient.mapRequest(
-      yield* clientOf(texts),
+      yield* Effect.provideService(NodeHttpClient.makeNodeHttp, NodeHttpClient.HttpAgent, agent),
       (request) => {
         const bearer = "authorization" in request.headers ? undefined : token ?? generatedTokenAt(request.url)
         return bearer === undefined ? request : HttpClientRequest.bearerToken(request, bearer)
@@ -163,16 +164,18 @@ const tokenOf = (name: Option.Option<string>): Effect.Effect<string | undefined,
 
 /** Everything with which a request can fail. */
 export type Failure =
-  | HttpError
+  | HttpClientError
   | Schema.SchemaError
   | Unreadable
   | { readonly _tag: string; readonly message: string }
 
 /** Whether a request got no response. */
-const isUnanswered = (error: Failure): error is HttpError => isHttpError(error) && isTransport(error)
+const isUnanswered = (error: Failure): error is HttpClientError =>
+  isHttpClientError(error) && error.reason._tag === "TransportError"
 
 /** Returns the status of a response that the route does not have, or whose body cannot be read. */
-export const foreignStatusOf = (error: Failure): number | undefined => isHttpError(error) ? statusOf(error) : undefined
+export const foreignStatusOf = (error: Failure): number | undefined =>
+  isHttpClientError(error) ? error.response?.status : undefined
 
 /** Whether another member may answer. */
 const isElsewhere = (error: Failure): boolean => error._tag === "Unavailable" || isUnanswered(error)
@@ -204,7 +207,7 @@ export const reasonOf = (error: Failure): string => {
   if (error._tag === "Forbidden") return "the token does not permit this: it needs the role admin for all keys"
   const status = foreignStatusOf(error)
   if (status !== undefined) return `unexpected answer: status ${status}`
-  if (isHttpError(error)) {
+  if (isHttpClientError(error)) {
     const { cause } = error
     const code = cause instanceof Error && "code" in cause ? String(cause.code) : ""
     return reasons[code] ?? (cause instanceof Error && cause.message !== "" ? cause.message : code || "no answer")

@@ -5,7 +5,7 @@ import * as Schema from "effect/Schema"
 import * as Actor from "../../../actor/Actor.js"
 import * as DurableActor from "../../../durable/actors/DurableActor.js"
 
-const amount = Schema.Int.pipe(Schema.check(Schema.isGreaterThan(0)))
+const amount = Schema.Int.check(Schema.isGreaterThan(0))
 
 export class Open extends Actor.Message("Open", { branch: Schema.String, amount }) {}
 class Deposit extends Actor.Message("Deposit", { from: Schema.String, amount }) {}

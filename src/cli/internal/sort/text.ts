@@ -6,7 +6,6 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { readBytes, readPieces } from "../../../cluster/input/files.js"
 import { Utf8 } from "../../../cluster/input/Utf8.js"
-import * as OldStream from "../../../old/Stream.js"
 import type { RecordName } from "../../../protocols/sort/Kinds.js"
 import type { CheckFailed } from "../../Errors.js"
 import { BadInput } from "../../Errors.js"
@@ -34,11 +33,11 @@ const linesOf = (file: string, text: Utf8): Stream.Stream<ReadonlyArray<string>,
   readPieces(file, text).pipe(
     Stream.map((bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1")),
     Stream.concat(Stream.make("\n")),
-    OldStream.mapAccum("", (begun, piece) => {
+    Stream.mapAccum(() => "", (begun, piece) => {
       const lines = `${begun}${piece}`.split("\n")
       const rest = lines.pop() ?? ""
       // the start of a longer line suffices to refuse it
-      return [rest.slice(0, 2 * longest), lines.map((line) => line.trim())]
+      return [rest.slice(0, 2 * longest), [lines.map((line) => line.trim())]]
     })
   )
 

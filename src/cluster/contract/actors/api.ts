@@ -64,21 +64,18 @@ const actor = { type: Text, id: Text }
 const page = {
   cursor: optional(Text),
   limit: optional(
-    Schema.NumberFromString.pipe(
-      Schema.check(Schema.isInt()),
-      Schema.check(Schema.isBetween({ minimum: 1, maximum: maxPageSize }))
-    )
+    Schema.NumberFromString.check(Schema.isInt(), Schema.isBetween({ minimum: 1, maximum: maxPageSize }))
   )
 }
-const Time = Schema.NumberFromString.pipe(Schema.check(Schema.isFinite()))
+const Time = Schema.NumberFromString.check(Schema.isFinite())
 const failures = { cause: optional(Text), since: optional(Time), until: optional(Time) }
 const bounds = { equals: optional(Text), prefix: optional(Text), from: optional(Text), to: optional(Text) }
 const seen = { ...execution, revision: optional(Text) }
 const restart = { ...execution, from: optional(Text), undone: optional(List(Text)), force: optional(Flag) }
 
-const Version = Schema.NumberFromString.pipe(
-  Schema.check(Schema.isInt()),
-  Schema.check(Schema.isBetween({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER }))
+const Version = Schema.NumberFromString.check(
+  Schema.isInt(),
+  Schema.isBetween({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER })
 )
 const Probe = Struct({ status: Schema.Literal("ok") })
 const Health = Struct({ isLive: Flag, isReady: Flag, problems: List(Text) })

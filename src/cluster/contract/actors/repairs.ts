@@ -7,7 +7,7 @@ const { Array: List, Boolean: Flag, NullOr, Number: Num, optional, String: Text,
 
 export const maxRepairsPerPage = 100
 
-const Time = Num.pipe(Schema.check(Schema.isFinite()))
+const Time = Num.check(Schema.isFinite())
 
 const failures = { cause: optional(Text), since: optional(Time), until: optional(Time) }
 
@@ -19,7 +19,7 @@ const shared = {
   previewedAt: optional(Time),
   cursor: optional(Text),
   limit: optional(
-    Num.pipe(Schema.check(Schema.isInt()), Schema.check(Schema.isBetween({ minimum: 1, maximum: maxRepairsPerPage })))
+    Num.check(Schema.isInt(), Schema.isBetween({ minimum: 1, maximum: maxRepairsPerPage }))
   )
 }
 
@@ -48,7 +48,7 @@ export const taskRepairs = {
   ...taskFilters,
   ...shared,
   /** The `upTo` of the first page of the preview. Tasks that were added later are left out. A cancellation requires it. */
-  upTo: optional(Num.pipe(Schema.check(Schema.isInt())))
+  upTo: optional(Num.check(Schema.isInt()))
 }
 
 const RepairItem = Struct({

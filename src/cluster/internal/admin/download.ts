@@ -1,13 +1,12 @@
 /** A long answer. Its status waits for the first piece, so that a refusal arrives with its reason. */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Response from "effect/http/HttpServerResponse"
-import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
 import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Microtask from "../../../fibers/Microtask.js"
-import * as OldStream from "../../../old/Stream.js"
 import type { Failure } from "../../contract/actors/api.js"
 
 /** `produce` waits for the client at each piece, and ends with the Scope of the request. */
@@ -25,10 +24,9 @@ export const download = (
     )
     const next = Effect.flatten(Queue.take(pieces))
     const first = yield* next
-    const rest = OldStream.repeatEffectOption(Effect.flatMap(
-      Effect.mapError(next, Option.some),
-      (piece) => piece === undefined ? Effect.fail(Option.none<Failure>()) : Effect.succeed(piece)
-    ))
+    const rest = Stream.fromEffectRepeat(
+      Effect.flatMap(next, (piece) => piece === undefined ? Cause.done() : Effect.succeed(piece))
+    )
     return Response.stream(first === undefined ? Stream.empty : Stream.concat(Stream.succeed(first), rest), {
       contentType
     })

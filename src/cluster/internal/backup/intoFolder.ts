@@ -5,7 +5,6 @@ import * as Stream from "effect/Stream"
 import * as NodeId from "../../../core/NodeId.js"
 import { type Codec, decodeSync } from "../../../network/Codec.js"
 import * as Network from "../../../network/Network.js"
-import * as OldStream from "../../../old/Stream.js"
 import { firstAlone, make as txId } from "../../../protocols/two-phase-commit/TxId.js"
 import { operationsCodec } from "../../../services/commit/internal/storeCodec.js"
 import * as TransactionalStore from "../../../services/commit/TransactionalStore.js"
@@ -48,7 +47,7 @@ const inMemory = (target: Target, header: ServiceHeader, state: Bytes): Written 
   const initial: ReadonlyArray<Uint8Array> = []
   const definition = { ...withoutCommands, state: asWritten, initial, isInitialFixed: true }
   const opaque = machine(header.name, { ...definition, apply: (same) => [same, null] })
-  return write(target, header, opaque, Effect.map(OldStream.runCollect(state), (pieces) => [...pieces]))
+  return write(target, header, opaque, Stream.runCollect(state))
 }
 
 const onDisk = (target: Target, header: ServiceHeader, state: Bytes): Written => {

@@ -1,13 +1,12 @@
 /** Reads the services of a backup, as a new cluster must have them. */
+import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import * as Microtask from "../../../fibers/Microtask.js"
 import { encodeSync } from "../../../network/Codec.js"
-import * as OldStream from "../../../old/Stream.js"
 import type { ServiceHeader } from "../../../services/internal/backup.js"
 import { definition as locks } from "../../../services/lock/internal/machine.js"
 import type { ActorArchiveError } from "./error.js"
@@ -27,21 +26,20 @@ export const forEachService = <E, R>(
     const now = yield* Clock.currentTimeMillis
     const skipped = (counter: number, rate: number): number =>
       Math.max(reachedAt(now, rate), counter + usedIn(now - takenAt, rate))
-    const pieces = yield* Microtask.queue<Exit.Exit<Uint8Array, Option.Option<ActorArchiveError>>>({ capacity: 1 })
+    const pieces = yield* Microtask.queue<Exit.Exit<Uint8Array, ActorArchiveError | Cause.Done>>({ capacity: 1 })
     const decoder = new Decoder()
     yield* Stream.runForEach(file, (bytes) =>
       Effect.gen(function*() {
         for (const frame of yield* decoding(() => decoder.push(bytes))) {
           if (frame._tag === "State") yield* Queue.offer(pieces, Exit.succeed(frame.bytes))
-          if (frame._tag === "StateEnd") yield* Queue.offer(pieces, Exit.fail(Option.none()))
+          if (frame._tag === "StateEnd") yield* Queue.offer(pieces, Exit.fail(Cause.Done()))
         }
       })).pipe(
         Effect.andThen(decoding(() => decoder.end())),
-        Effect.mapError(Option.some),
         Effect.catchCause((cause) => Queue.offer(pieces, Exit.failCause(cause))),
         Microtask.forkScoped
       )
-    const state: Bytes = OldStream.repeatEffectOption(Effect.flatten(Queue.take(pieces)))
+    const state: Bytes = Stream.fromEffectRepeat(Effect.flatten(Queue.take(pieces)))
     for (const header of services) {
       const rate = header.kind === "locks" ? perSecond.lockRevision : perSecond.keyRevision
       const revision = header.hasFencingRevisions ? skipped(header.revision, rate) : header.revision

@@ -1,14 +1,13 @@
 /** Takes the backups of a `ClusterNode`: it pauses the writes, finds a moment, and streams the data of that moment. */
+import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import * as NodeId from "../../../core/NodeId.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import type { NetworkJoinError } from "../../../network/Network.js"
-import * as OldStream from "../../../old/Stream.js"
 import type { Listing } from "../../../services/consensus/internal/replica/members/machines.js"
 import type { Machine, Replica } from "../../../services/consensus/ReplicatedStateMachine.js"
 import {
@@ -203,11 +202,11 @@ const framesOf = (manifest: Manifest, { actors, captures, commits }: Moment): Fr
   const frames = states()
   const next = Effect.try({
     try: () => frames.next(),
-    catch: (error) => Option.some(new BackupFailed({ detail: `a state cannot be read: ${String(error)}` }))
+    catch: (error) => new BackupFailed({ detail: `a state cannot be read: ${String(error)}` })
   })
-  const rest = OldStream.repeatEffectOption(Effect.flatMap(
+  const rest = Stream.fromEffectRepeat(Effect.flatMap(
     Effect.andThen(turn, next),
-    (step) => step.done === true ? Effect.fail(Option.none<BackupFailed>()) : Effect.succeed(step.value)
+    (step) => step.done === true ? Cause.done() : Effect.succeed(step.value)
   ))
   // the backup of a node that has only durable actors is an archive of actors
   const hasOnlyActors = captures.length + manifest.omitted.length === 0

@@ -189,7 +189,7 @@ const ofUtf16 = "a file of variables is saved as UTF-16, so Node.js has read non
 
 /**
  * Returns the variables of a node, with their names and values as they were written. `Config` cannot list its names,
- * and on Effect 4 it hides an empty variable. So the environment shows unknown, misspelt and empty ones.
+ * and it hides an empty variable. So the environment shows unknown, misspelt and empty ones.
  */
 export const variables: Effect.Effect<Variables, InvalidSettings> = Effect.gen(function*() {
   if (Object.keys(process.env).some(isOfUtf16)) return yield* new InvalidSettings({ problems: [ofUtf16] })

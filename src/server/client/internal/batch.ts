@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as HttpBody from "effect/http/HttpBody"
+import type { HttpClientError } from "effect/http/HttpClientError"
 import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -13,11 +14,10 @@ import type { Operation } from "../../../cluster/contract/batch.js"
 import { Outcome, shortType } from "../../../cluster/contract/batch.js"
 import type { BadRequest, Forbidden, TooLarge, Unauthorized, Unavailable } from "../ClientError.js"
 import { accepted, unknown } from "./failures.js"
-import type { HttpError } from "./httpErrors.js"
 import type { Member } from "./members.js"
 
 /** The errors of a whole batch. */
-export type BatchError = BadRequest | Forbidden | HttpError | TooLarge | Unauthorized | Unavailable
+export type BatchError = BadRequest | Forbidden | HttpClientError | TooLarge | Unauthorized | Unavailable
 
 export type Asked = typeof Operation.Type
 type Answer = typeof Outcome.Type

@@ -1,39 +1,25 @@
-/** Effect 4 resumes a fiber on the stack of the caller, so the callers of a batch need no internals. */
-import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
+/** Resumes the fibers that wait for a batch. `Effect.callback` runs a fiber on the stack of the code that resumes it. */
+import type * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
 import { dispatcherOf, hasDefaultScheduler } from "../../../fibers/resumption.js"
 
 type Answer = Effect.Effect<unknown, unknown>
 
-/** Resumes a waiting fiber through its scheduler. */
-export interface Resume {
-  (effect: Answer): void
-  readonly here: (effect: Answer) => void
+/** A fiber that waits in `Effect.callback`. */
+export interface Caller {
+  readonly fiber: Fiber.Fiber<unknown, unknown>
+  readonly resume: (answer: Answer) => void
 }
 
-/** The parts of Effect's fiber class that this file uses in addition to the public interface. */
-export type Caller = Fiber.Fiber<unknown, unknown>
+/** Continues a caller in a task of its own. */
+export const resumeLater = ({ fiber, resume }: Caller, answer: Answer): void =>
+  dispatcherOf(fiber).scheduleTask(() => resume(answer), 0)
 
-/** Returns the running fiber. Call it in the function that `park` is given. */
-export const currentCaller = (): Caller => Fiber.getCurrent()!
-
-/** Suspends the current fiber until it is resumed or interrupted, as `Effect.async` does. */
-export const park = <A, E>(register: (resume: Resume) => void): Effect.Effect<A, E> =>
-  Effect.callback<unknown, unknown>((here) => {
-    const caller = currentCaller()
-    const resume = (effect: Answer) => dispatcherOf(caller).scheduleTask(() => here(effect), 0)
-    resume.here = here
-    register(resume)
-  }) as Effect.Effect<A, E>
-
-/**
- * Runs a parked fiber until it waits again. All unusual cases are left to the scheduler: the fiber was interrupted, it
- * cannot be interrupted, or it has a scheduler of its own, such as that of a test.
- */
-export const resumeHere = (caller: Caller, resume: Resume, effect: Answer): void => {
-  if (!hasDefaultScheduler(caller)) return resume(effect)
+/** Runs a caller until it waits again. One that has a scheduler of its own, such as that of a test, is left to that. */
+export const resumeHere = (caller: Caller, answer: Answer): void => {
+  if (!hasDefaultScheduler(caller.fiber)) return resumeLater(caller, answer)
   try {
-    resume.here(effect)
+    caller.resume(answer)
   } catch (error) {
     // an observer of the fiber has thrown: the other callers of the batch still get their answers
     void Promise.reject(error)

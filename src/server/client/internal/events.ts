@@ -9,7 +9,6 @@ import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
-import * as OldStream from "../../../old/Stream.js"
 import * as Durations from "../../../time/Durations.js"
 import type { OutcomeUnknown, TooLarge, Unavailable } from "../ClientError.js"
 import { BadRequest, Forbidden, Unauthorized } from "../ClientError.js"
@@ -34,18 +33,12 @@ const Refused = Schema.Union([BadRequest, Forbidden, Unauthorized])
 
 /** Reads lines into events. An event ends with an empty line. */
 const parse = <E>(lines: Stream.Stream<string, E>): Stream.Stream<ServerEvent, E> =>
-  lines.pipe(
-    OldStream.mapAccum(
-      { name: "", data: "" },
-      (event: ServerEvent, line): readonly [ServerEvent, ServerEvent | undefined] => {
-        if (line === "") return [{ name: "", data: "" }, event]
-        if (line.startsWith("id: ")) return [{ ...event, id: line.slice(4) }, undefined]
-        if (line.startsWith("event: ")) return [{ ...event, name: line.slice(7) }, undefined]
-        return [line.startsWith("data: ") ? { ...event, data: line.slice(6) } : event, undefined]
-      }
-    ),
-    Stream.filter((event) => event !== undefined)
-  )
+  Stream.mapAccum(lines, (): ServerEvent => ({ name: "", data: "" }), (event, line) => {
+    if (line === "") return [{ name: "", data: "" }, [event]]
+    if (line.startsWith("id: ")) return [{ ...event, id: line.slice(4) }, []]
+    if (line.startsWith("event: ")) return [{ ...event, name: line.slice(7) }, []]
+    return [line.startsWith("data: ") ? { ...event, data: line.slice(6) } : event, []]
+  })
 
 type Failure = OutcomeUnknown | TooLarge | Unavailable
 
@@ -131,10 +124,10 @@ export const serverEvents = (
         Stream.decodeText(),
         Stream.splitLines,
         parse,
-        OldStream.timeoutFail(
-          () => unknown("Timeout", `${member.url} sent nothing for ${silenceMillis} ms`),
-          silenceMillis
-        ),
+        Stream.timeoutOrElse({
+          duration: silenceMillis,
+          orElse: () => Stream.fail(unknown("Timeout", `${member.url} sent nothing for ${silenceMillis} ms`))
+        }),
         Stream.filter(({ name }) => name !== ""),
         Stream.map((event) => {
           isEmpty = false

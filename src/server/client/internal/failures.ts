@@ -6,17 +6,18 @@
  */
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import { type HttpClientError, isHttpClientError } from "effect/http/HttpClientError"
 import type * as HttpClientResponse from "effect/http/HttpClientResponse"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { BadRequest, Forbidden, OutcomeUnknown, TooLarge, Unauthorized, Unavailable } from "../ClientError.js"
-import * as HttpErrors from "./httpErrors.js"
+import { statusError } from "./httpErrors.js"
 
 /** The response does not follow the contract. */
 export class Unreadable extends Data.TaggedError("Unreadable")<{ readonly cause: unknown }> {}
 
 /** The errors that the contract does not have. */
-export type Foreign = HttpErrors.HttpError | Unreadable
+export type Foreign = HttpClientError | Unreadable
 
 /** The errors of a request after `settle`. */
 export type Settled<E> = Exclude<E, Foreign> | BadRequest | OutcomeUnknown | Unauthorized | Unavailable
@@ -69,21 +70,21 @@ const readRefusal = Schema.decodeUnknownEffect(Refused)
 /** Returns a response with status 200. Any other one is a refusal. A request that has arrived too late (408) is not a bad one. */
 export const accepted = (response: HttpClientResponse.HttpClientResponse) => {
   if (response.status === 200) return Effect.succeed(response)
-  return response.status === 408 ? Effect.fail(HttpErrors.statusError(response)) : refusalIn(response)
+  return response.status === 408 ? Effect.fail(statusError(response)) : refusalIn(response)
 }
 
 /** Fails with the refusal in the body of a response, or with an error with its status. */
 const refusalIn = (response: HttpClientResponse.HttpClientResponse) =>
   Effect.matchEffect(Effect.flatMap(response.json, readRefusal), {
-    onFailure: () => Effect.fail(HttpErrors.statusError(response)),
+    onFailure: () => Effect.fail(statusError(response)),
     onSuccess: (refusal): Effect.Effect<never, typeof Refused.Type> => Effect.fail(refusal)
   })
 
 /** Converts an error of a request to `url` to one of the contract. */
 export const settle = <E>(url: string, error: E | Foreign): Settled<E> => {
   if (error instanceof Unreadable) return unknown("Unreadable", `the response of ${url} cannot be read`, error.cause)
-  if (!HttpErrors.isHttpError(error)) return error as Exclude<E, Foreign>
-  const status = HttpErrors.statusOf(error)
+  if (!isHttpClientError(error)) return error as Exclude<E, Foreign>
+  const status = error.response?.status
   if (status !== undefined) {
     const message = `${url} answered with status ${status}`
     const isRefusal = status === 503 || (status >= 400 && status < 500)
@@ -91,7 +92,7 @@ export const settle = <E>(url: string, error: E | Foreign): Settled<E> => {
   }
   if (error.cause instanceof Unauthorized) return error.cause
   // only the inner cause is kept, because the request has the token
-  return HttpErrors.isTransport(error)
+  return error.reason._tag === "TransportError"
     ? ofTransport(url, error.cause)
     : causedBy(new BadRequest({ executed: false, message: error.message }), error.cause)
 }

@@ -13,7 +13,6 @@ import type { Leased } from "../../../cluster/contract/keys.js"
 import { LeaseOptions } from "../../../cluster/contract/keys.js"
 import { clampedSeconds } from "../../../fibers/clamping.js"
 import * as Microtask from "../../../fibers/Microtask.js"
-import * as OldEffect from "../../../old/Effect.js"
 import * as Durations from "../../../time/Durations.js"
 import type { WriteError } from "../ClientError.js"
 import { invalid } from "./failures.js"
@@ -76,7 +75,7 @@ export const hold = (members: Members, ttl: number): Effect.Effect<Lease, WriteE
     const renew: Effect.Effect<void> = Effect.suspend(() => {
       const end = sent + trusted * ttl * 1_000
       return Effect.delay(renewed, Math.max(0, sent + ttl * 1_000 / 3 - now())).pipe(
-        OldEffect.timeoutTo({ duration: Math.max(0, end - now()), onSuccess: (is) => is, onTimeout: () => false }),
+        Effect.timeoutOrElse({ duration: Math.max(0, end - now()), orElse: () => Effect.succeed(false) }),
         Effect.flatMap((isRenewed) => isRenewed ? renew : Effect.asVoid(Deferred.succeed(lost, undefined)))
       )
     })

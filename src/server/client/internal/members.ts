@@ -5,6 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as HttpClient from "effect/http/HttpClient"
+import type { HttpClientError } from "effect/http/HttpClientError"
 import * as HttpClientRequest from "effect/http/HttpClientRequest"
 import * as Redacted from "effect/Redacted"
 import * as Schedule from "effect/Schedule"
@@ -13,7 +14,7 @@ import * as Durations from "../../../time/Durations.js"
 import { InvalidEndpoint, OutcomeUnknown, Unauthorized, Unavailable } from "../ClientError.js"
 import type { Foreign, Settled } from "./failures.js"
 import { incurable, isRetryable, isTlsFailure, settle, unknown, wasClosed } from "./failures.js"
-import * as HttpErrors from "./httpErrors.js"
+import { encodeError, transportError } from "./httpErrors.js"
 import { apiOf } from "./requests.js"
 
 /** One request may take this long. By default a member itself answers earlier. */
@@ -144,7 +145,7 @@ const withToken = (http: HttpClient.HttpClient, token: string): HttpClient.HttpC
     executed: false,
     message: "the token is malformed: a token has printable ASCII characters and no spaces; nothing was executed"
   })
-  return HttpClient.mapRequestEffect(http, (request) => Effect.fail(HttpErrors.encodeError(request, cause)))
+  return HttpClient.mapRequestEffect(http, (request) => Effect.fail(encodeError(request, cause)))
 }
 
 /**
@@ -153,11 +154,11 @@ const withToken = (http: HttpClient.HttpClient, token: string): HttpClient.HttpC
  */
 const afterGreeting = (http: HttpClient.HttpClient, url: string): HttpClient.HttpClient => {
   let hasAnswered = false
-  const isLost = (error: HttpErrors.HttpError): boolean => settle<never>(url, error) instanceof OutcomeUnknown
+  const isLost = (error: HttpClientError): boolean => settle<never>(url, error) instanceof OutcomeUnknown
   const greeting = http.get(`${url}/health/live`).pipe(
     Effect.flatMap((response) => Effect.ignore(response.text)),
     // a client of the application may filter by status
-    Effect.catchIf((error) => HttpErrors.statusOf(error) !== undefined, () => Effect.void),
+    Effect.catchIf((error) => error.response !== undefined, () => Effect.void),
     Effect.retry({ while: isLost, times: 2 }), // a member that has just died refuses the next connection
     Effect.map(() => hasAnswered = true),
     Effect.mapError((error) => {
@@ -169,7 +170,7 @@ const afterGreeting = (http: HttpClient.HttpClient, url: string): HttpClient.Htt
           message: "it closes each connection, as it does without a valid client certificate"
         }
         : { code: "ERR_NO_GREETING", message: "the network or a certificate has failed" }
-      return HttpErrors.transportError(error.request, Object.assign(new Error(), cause))
+      return transportError(error.request, Object.assign(new Error(), cause))
     })
   )
   return HttpClient.transform(http, (response) => hasAnswered ? response : Effect.andThen(greeting, response))

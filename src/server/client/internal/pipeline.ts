@@ -11,6 +11,7 @@ import * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import { identity } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
@@ -23,7 +24,7 @@ import { interrupt } from "../../../fibers/resumption.js"
 import { OutcomeUnknown, TooLarge, Unavailable } from "../ClientError.js"
 import type { Asked, BatchError, Done, Refusal } from "./batch.js"
 import { execute, outcomeOf } from "./batch.js"
-import { type Caller, currentCaller, park, type Resume, resumeHere } from "./callers.js"
+import { type Caller, resumeHere, resumeLater } from "./callers.js"
 import type { Settled } from "./failures.js"
 import { isRetryable, onlyRead, unavailable, unknown } from "./failures.js"
 import type { Member, Members } from "./members.js"
@@ -75,13 +76,11 @@ export const writing = <A>(valueOf: (done: Done) => A): Kind<A, Failure> => ({
   settle: identity
 })
 
-interface Waiting {
+interface Waiting extends Caller {
   readonly operation: Asked
   readonly needsEntry: boolean
   /** Undefined for a repetition, which gets its outcome as it is. */
   readonly kind: Kind<unknown, unknown> | undefined
-  readonly caller: Caller
-  readonly resume: Resume
   /** The async context in which the caller continues. */
   readonly context: AsyncContext.AsyncContext
 }
@@ -139,31 +138,35 @@ export class Pipeline {
    * single step of its fiber, and everything else is made only for one that fails.
    */
   execute<A, E>(operation: Asked, kind: Kind<A, E>): Effect.Effect<A, E> {
-    return park((resume) => this.add(operation, kind.needsEntry, kind, resume))
+    return this.park(operation, kind.needsEntry, kind)
   }
 
-  private add(operation: Asked, needsEntry: boolean, kind: Waiting["kind"], resume: Resume): void {
-    const waiting = { operation, needsEntry, kind, caller: currentCaller(), resume, context: AsyncContext.current() }
-    if (this.isClosed) return this.end(waiting, closed)
-    this.waiting.push(waiting)
-    this.schedule()
+  private park<A, E>(operation: Asked, needsEntry: boolean, kind: Waiting["kind"]): Effect.Effect<A, E> {
+    return Effect.callback<unknown, unknown>((resume) => {
+      const fiber = Fiber.getCurrent()!
+      const waiting = { operation, needsEntry, kind, fiber, resume, context: AsyncContext.current() }
+      if (this.isClosed) return this.end(waiting, closed)
+      this.waiting.push(waiting)
+      this.schedule()
+    }) as Effect.Effect<A, E> // `answer` resumes it as its kind says
   }
 
   private end(waiting: Waiting, outcome: Outcome): void {
     waiting.context.runInAsyncScope(this.answer, undefined, waiting, outcome)
   }
 
-  private readonly answer = ({ caller, kind, operation, resume }: Waiting, outcome: Outcome): void => {
+  private readonly answer = (waiting: Waiting, outcome: Outcome): void => {
+    const { kind, operation } = waiting
     if (!(outcome instanceof Error)) {
-      resumeHere(caller, resume, Exit.succeed(kind === undefined ? outcome : kind.valueOf(outcome)))
-    } else if (kind === undefined) resume(Effect.fail(outcome))
-    else resume(Effect.map(kind.settle(this.recover(operation, outcome, kind)), kind.valueOf))
+      resumeHere(waiting, Exit.succeed(kind === undefined ? outcome : kind.valueOf(outcome)))
+    } else if (kind === undefined) resumeLater(waiting, Effect.fail(outcome))
+    else resumeLater(waiting, Effect.map(kind.settle(this.recover(operation, outcome, kind)), kind.valueOf))
   }
 
   private recover<A, E>(operation: Asked, failure: Failure, kind: Kind<A, E>): Effect.Effect<Done, Failure> {
     const { isRepeatable, needsEntry } = kind
     if (!isRetryable(failure, isRepeatable)) return Effect.fail(failure)
-    const once = park<Done, Failure>((resume) => this.add(operation, needsEntry, undefined, resume))
+    const once = this.park<Done, Failure>(operation, needsEntry, undefined)
     return this.members.again(once, isRepeatable)
   }
 

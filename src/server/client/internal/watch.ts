@@ -4,12 +4,9 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import { identity } from "effect/Function"
-import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Change, Progress } from "../../../cluster/contract/keys.js"
-import * as OldStream from "../../../old/Stream.js"
 import type { BadRequest, Forbidden, Unauthorized } from "../ClientError.js"
 import { Compacted } from "../ClientError.js"
 import type { ServerEvent } from "./events.js"
@@ -59,12 +56,12 @@ export const watch = (
       known = revision
       without = 0
     }
-    const take = (event: ServerEvent): Effect.Effect<Option.Option<typeof Change.Type>, Compacted> => {
+    const take = (event: ServerEvent): Effect.Effect<typeof Change.Type | undefined, Compacted> => {
       switch (event.name) {
         case "change":
           return Effect.map(readChange(event), (change) => {
             advance(change.revision)
-            return Option.some(change)
+            return change
           })
         case "progress":
           return Effect.flatMap(readProgress(event), ({ revision }) => {
@@ -84,15 +81,15 @@ export const watch = (
             }
             known = revision
             advance(revision)
-            return Effect.succeedNone
+            return Effect.undefined
           })
         case "compacted":
           return Effect.flatMap(
             readCompacted(event),
-            (error) => (without ||= 1) < members.all.length ? Effect.succeedNone : Effect.fail(error)
+            (error) => (without ||= 1) < members.all.length ? Effect.undefined : Effect.fail(error)
           )
         default:
-          return Effect.succeedNone
+          return Effect.undefined
       }
     }
     const asked = () => {
@@ -101,5 +98,5 @@ export const watch = (
       }
       return { path: "/watch", urlParams: { key, prefix, from: next } }
     }
-    return OldStream.filterMap(Stream.mapEffect(serverEvents(members, asked), take), identity)
+    return Stream.filter(Stream.mapEffect(serverEvents(members, asked), take), (change) => change !== undefined)
   })

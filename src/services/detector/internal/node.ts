@@ -15,7 +15,6 @@ import { buildFresh } from "../../../fibers/Instances.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import type { Network } from "../../../network/Network.js"
 import * as Node from "../../../node/ProtocolNode.js"
-import * as OldStream from "../../../old/Stream.js"
 import type { Detector, DetectorWords, Event, Request } from "../../../protocols/failure-detector/Detector.js"
 import * as Heartbeat from "../../../protocols/failure-detector/Heartbeat.js"
 import * as Storage from "../../../storage/Storage.js"
@@ -133,7 +132,7 @@ export const detect = <P extends DetectorWords>(
             ? "suspected"
             : "trusted"
         ),
-      changes: OldStream.mapConcat(OldStream.mapAccum(views, new Set<NodeId.NodeId>(), edges), (events) => events),
+      changes: Stream.mapAccum(views, (): ReadonlySet<NodeId.NodeId> => new Set(), edges),
       watch: (other) => want(other, true),
       forget: (other) => want(other, false),
       setRemoved: (isRemoved) =>

@@ -3,9 +3,7 @@
  *
  * @internal
  */
-import * as Chunk from "effect/Chunk"
-import type * as Stream from "effect/Stream"
-import * as OldStream from "../../../old/Stream.js"
+import * as Stream from "effect/Stream"
 import type { Event } from "../../../protocols/key-value/Changes.js"
 import { eventsOf } from "../../../protocols/key-value/Changes.js"
 import type { Command, Result, Store } from "../../../protocols/key-value/KeyValue.js"
@@ -69,8 +67,9 @@ export const watch = (
   options: WatchOptions = {}
 ): Stream.Stream<Change, Compacted | Unavailable> => {
   const selection = selectionOf(options)
-  return OldStream.mapChunks(
-    watchSome(replica, options.from, { ...selection, keysOf }),
-    (applied) => Chunk.fromArrayUnsafe(changesIn(applied, selection))
+  return watchSome(replica, options.from, { ...selection, keysOf }).pipe(
+    Stream.chunks,
+    Stream.map((applied) => changesIn(applied, selection)),
+    Stream.flattenIterable
   )
 }

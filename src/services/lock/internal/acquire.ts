@@ -7,7 +7,6 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { clampedMillis } from "../../../fibers/clamping.js"
 import * as Microtask from "../../../fibers/Microtask.js"
-import * as OldEffect from "../../../old/Effect.js"
 import type { LockClient } from "./client.js"
 import { watch } from "./forkDeadlock.js"
 import { Visit } from "./metrics.js"
@@ -76,10 +75,9 @@ const opened = (client: LockClient, left: Left): Effect.Effect<LockSession | Ref
       )
     )
   )
-  return left === undefined ? opened : OldEffect.timeoutTo(opened, {
+  return left === undefined ? opened : Effect.timeoutOrElse(opened, {
     duration: left(),
-    onSuccess: (lockSession): LockSession | Refused => lockSession,
-    onTimeout: (): Refused => ({ _tag: "Unavailable", reason: "NoLeader" })
+    orElse: () => Effect.succeed<Refused>({ _tag: "Unavailable", reason: "NoLeader" })
   })
 }
 

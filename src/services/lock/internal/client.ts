@@ -15,7 +15,6 @@ import { settlingClock } from "../../../fibers/testClock.js"
 import { fromSchema } from "../../../network/Codec.js"
 import type { NetworkService } from "../../../network/Network.js"
 import type { NetworkJoinError } from "../../../network/NetworkError.js"
-import * as OldStream from "../../../old/Stream.js"
 import type { Command, Result, State, Woken } from "../../../protocols/lock/index.js"
 import { grantsOf, successorOf } from "../../../protocols/lock/index.js"
 import * as Durations from "../../../time/Durations.js"
@@ -263,13 +262,12 @@ export const replicated = (
     yield* follow(client, replica, spread)
 
     const look = (isLeader: boolean) => Effect.sync(() => keeper.look(isLeader))
-    const keeping = OldStream.flatMap(
+    const keeping = Stream.switchMap(
       replica.statusChanges,
       ({ role }) =>
         role === "leader"
           ? Stream.fromEffectRepeat(Effect.tap(look(true), Durations.sleep(keeper.lookMillis)))
-          : Stream.fromEffect(look(false)),
-      { switch: true }
+          : Stream.fromEffect(look(false))
     )
     yield* Microtask.forkScoped(Stream.runDrain(keeping))
     const beat = Effect.map(replica.status, ({ leader }) => {

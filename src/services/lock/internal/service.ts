@@ -8,9 +8,9 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
 import { type AnyFiber, ended, interrupt, withFiber } from "../../../actor/internal/fiber.js"
 import * as Microtask from "../../../fibers/Microtask.js"
-import * as OldStream from "../../../old/Stream.js"
 import {
   type Command,
   exclusive,
@@ -158,9 +158,9 @@ export const make = (client: LockClient, node?: object): Effect.Effect<Distribut
           client.port.machine.read((state) => infoOf(state, name))
         ),
       watch: (name, from) =>
-        OldStream.mapConcat(
-          watchSome(client.port.machine, from, { keysOf, keys: [name] }),
-          (applied) => eventsOf(applied, name)
+        watchSome(client.port.machine, from, { keysOf, keys: [name] }).pipe(
+          Stream.map((applied) => eventsOf(applied, name)),
+          Stream.flattenIterable
         )
     }
   )
