@@ -9,7 +9,6 @@ import * as Http from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import type { KeyValueService } from "synod/services/KeyValue"
-import * as OldEffect from "../old/Effect.js"
 import { inSoak } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { eventually, makeCluster, temporaryFolder } from "./cluster.js"
@@ -19,19 +18,16 @@ const admin = (...words: ReadonlyArray<string>) => Effect.promise(() => call(["a
 
 /** Writes the same number under two keys, again and again, with other keys between them. */
 const load = (store: KeyValueService) =>
-  OldEffect.iterate(0, {
-    while: () => true,
-    body: (i) =>
-      Effect.as(
-        Effect.ignore(store.transact({
-          success: [
-            { _tag: "Put", key: "left", value: String(i) },
-            { _tag: "Put", key: `filler/${i % 100}`, value: "x".repeat(1_000) },
-            { _tag: "Put", key: "right", value: String(i) }
-          ]
-        })),
-        i + 1
-      )
+  Effect.gen(function*() {
+    for (let i = 0;; i++) {
+      yield* Effect.ignore(store.transact({
+        success: [
+          { _tag: "Put", key: "left", value: String(i) },
+          { _tag: "Put", key: `filler/${i % 100}`, value: "x".repeat(1_000) },
+          { _tag: "Put", key: "right", value: String(i) }
+        ]
+      }))
+    }
   })
 
 const contentOf = (store: KeyValueService) =>

@@ -9,7 +9,6 @@ import { describe, expect, it } from "vitest"
 import { Decoder, makeEncoder } from "../../src/cluster/internal/backup/format.js"
 import { folder } from "../durable/actors/actor-node/live.js"
 import { startReady } from "../durable/actors/operations/services.js"
-import * as OldSchema from "../old/Schema.js"
 import { unpackData } from "../released/support.js"
 import { call, refusal } from "./support.js"
 
@@ -132,7 +131,7 @@ describe("a backup", { concurrent: false }, () => {
   })
 
   it("gives states that set-state puts back", async () => {
-    const State = Schema.Struct({ cents: Schema.BigInt, at: OldSchema.DateFromSelf, since: Schema.Date })
+    const State = Schema.Struct({ cents: Schema.BigInt, at: Schema.Date, since: Schema.DateFromString })
     class Put extends Actor.Request("Put", { payload: { next: Schema.UndefinedOr(State) }, success: State }) {}
     const Wallet = DurableActor.make("Wallet", {
       messages: [Put],

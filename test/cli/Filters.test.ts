@@ -1,19 +1,19 @@
 /** The times that the filters of lists and repairs take. */
+import * as Result from "effect/Result"
 import { failureFilters } from "synod/cli/internal/actors/filters"
 import { again } from "synod/cli/internal/actors/many"
 import type { Input } from "synod/cli/internal/arguments/inputs"
 import { endIn, startIn } from "synod/cli/internal/arguments/times"
 import { expect, it } from "vitest"
-import * as OldEither from "../old/Either.js"
 
 const { since, until } = failureFilters
 
 /** Returns the time that an option reads from a text, or its refusal. */
 const read = (option: Input<number | undefined>, text: string): string => {
   const options = new Map([[option.described[0]!.name, [text]]])
-  return OldEither.match(option.read({ options, words: [] }), {
-    onLeft: ({ line }) => line,
-    onRight: (millis) => new Date(millis!).toISOString()
+  return Result.match(option.read({ options, words: [] }), {
+    onFailure: ({ line }) => line,
+    onSuccess: (millis) => new Date(millis!).toISOString()
   })
 }
 

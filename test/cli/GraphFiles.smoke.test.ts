@@ -1,5 +1,5 @@
 /** Properties files of graphs, in the forms that people write. */
-import * as NodeContext from "@effect/platform-node/NodeContext"
+import * as NodeServices from "@effect/platform-node/NodeServices"
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
@@ -27,6 +27,6 @@ describe("a .properties file", () => {
         writeFileSync(join(folder, "g.properties"), text)
         const { bfs, isDirected, vertices } = yield* readProperties(join(folder, "g.e"), false)
         assert.deepStrictEqual([isDirected, bfs, vertices], [false, 4n, undefined])
-      }).pipe(Effect.provide(NodeContext.layer)))
+      }).pipe(Effect.provide(NodeServices.layer)))
   }
 })

@@ -4,8 +4,8 @@ import { Effect, Option } from "effect"
 import { cpSync, readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { ignored, Reader } from "synod/cli/internal/admin/backupReader"
+import * as Choice from "synod/core/Choice"
 import type { Entry } from "synod/protocols/key-value/Entries"
-import * as OldRandom from "../old/Random.js"
 import { inSoak } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { eventually, makeCluster } from "./cluster.js"
@@ -37,10 +37,10 @@ for (const [seed, [algorithm, store]] of kinds.entries()) {
       const settings = { algorithm, store, snapshotEvery: 16, electionTimeoutMillis: 600, heartbeatMillis: 100 }
       const { folder, start } = yield* makeCluster("ab", { settings })
       const members = { a: yield* start("a"), b: yield* start("b") }
-      const random = OldRandom.make(seed)
+      const choice = Choice.random(seed)
       for (let i = 0; i < 25; i++) {
-        const key = `k${yield* random.nextIntBetween(0, 8)}`
-        const kind = yield* random.nextIntBetween(0, 4)
+        const key = `k${choice.below(8, "key")}`
+        const kind = choice.below(4, "kind")
         const { store } = members[i % 2 === 0 ? "a" : "b"]
         if (kind === 0) yield* store.delete(key)
         else if (kind === 1) yield* store.put(key, `v${i}`)

@@ -1,7 +1,7 @@
 /** Small parts of the command line: the verdict of the demo, and safe text output. */
 import { assert, describe, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
-import * as MetricBoundaries from "effect/MetricBoundaries"
 import * as FastCheck from "fast-check"
 import type { Seen } from "synod/cli/internal/demo/story"
 import { complaint } from "synod/cli/internal/demo/story"
@@ -73,12 +73,12 @@ describe("text output", () => {
   })
 
   it("gives each combination of tags its own series, also for histograms", () => {
-    const bounds = MetricBoundaries.fromIterable([1, 2])
+    const bounds = Metric.boundariesFromIterable([1, 2])
     const waits = Metric.histogram("units_wait_seconds", { boundaries: bounds, description: "Waits." })
     const calls = Metric.counter("units_calls_total", { description: "Calls." })
     for (const [route, value] of [["a", 0.5], ["a", 1.5], ["b", 9]] as const) {
-      Metric.tagged(waits, "route", route).unsafeUpdate(value, [])
-      Metric.tagged(calls, "route", route).unsafeUpdate(1, [])
+      Effect.runSync(Metric.update(Metric.withAttributes(waits, { route }), value))
+      Effect.runSync(Metric.update(Metric.withAttributes(calls, { route }), 1))
     }
     const sorted = render(ofEffect("units_")).trimEnd().split("\n").sort()
     assert.deepStrictEqual(sorted, [

@@ -110,9 +110,12 @@ describe("the workload and its history", () => {
         seed: 1,
         capacity: 10_000,
         endpoints: [(input) =>
-          Effect.tap(real(input), () => {
-            if (workload.acknowledged() >= 500) workload.stop()
-          })]
+          Effect.tap(
+            real(input),
+            Effect.sync(() => {
+              if (workload.acknowledged() >= 500) workload.stop()
+            })
+          )]
       })
       yield* workload.run
       state.set("own1", "0")
@@ -135,11 +138,14 @@ describe("the workload and its history", () => {
         capacity: 10_000,
         backoffMillis: 0,
         endpoints: [(input) =>
-          Effect.tap(real(input), () => {
-            if (workload.acknowledged() >= 300) {
-              workload.stop()
-            }
-          })]
+          Effect.tap(
+            real(input),
+            Effect.sync(() => {
+              if (workload.acknowledged() >= 300) {
+                workload.stop()
+              }
+            })
+          )]
       })
       yield* workload.run
       const { lost, unknown } = yield* workload.audit(1)

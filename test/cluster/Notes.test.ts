@@ -1,4 +1,4 @@
-import { Deferred, Effect, Exit, Option, Scope } from "effect"
+import { Deferred, Effect, Exit, Scope } from "effect"
 import { writerOf } from "synod/cluster/internal/notes"
 import { expect, it } from "vitest"
 import { settle } from "../virtualTime.js"
@@ -17,7 +17,7 @@ it("the writer of a note ends if its node closes while the journal does", async 
     yield* Deferred.await(closing)
     const close = yield* Effect.forkDetach(Scope.close(scope, Exit.void))
     yield* Effect.all([settle, Deferred.succeed(closed, undefined), settle])
-    return (yield* Effect.sync(() => Option.fromUndefinedOr(close.pollUnsafe())))._tag === "Some"
+    return close.pollUnsafe() !== undefined
   }))
   expect(hasEnded).toBe(true)
 })

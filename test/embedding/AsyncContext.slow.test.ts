@@ -16,7 +16,6 @@ import {
   TwoPhaseCommit
 } from "synod"
 import { Client } from "synod/client"
-import * as Callers from "synod/fibers/Callers"
 import {
   ask,
   Chain,
@@ -128,10 +127,7 @@ const waits = {
     Effect.map(
       Effect.provideService(Client.make({ endpoints: ["http://a:1"] }), HttpClient.HttpClient, member),
       (client) => (user) => client.put(user, "1")
-    ),
-  "a shared Deferred of a service": () => released(Callers.returning),
-  "a shared stream of a service": (look) =>
-    released((wait) => Stream.runForEach(Callers.returningStream(Stream.fromEffect(wait)), () => look))
+    )
 }
 
 describe("a caller continues in its own async context after", () => {

@@ -37,7 +37,6 @@ import * as Raft from "synod/services/Raft"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
-import * as OldStream from "../old/Stream.js"
 import { inSoak } from "../scale.js"
 import { id, quiet } from "../services/support.js"
 import { going, settle } from "../virtualTime.js"
@@ -83,7 +82,7 @@ const keyOf = (node: string) => Receptionist.key(node, Plain)
 const next = (node: string) => nodes[(nodes.indexOf(node) + 1) % nodes.length]!
 const remote = (node: string) =>
   Effect.map(
-    Stream.runHead(OldStream.mapConcat(Receptionist.changes(keyOf(next(node))), (refs) => refs)),
+    Stream.runHead(Stream.flattenIterable(Receptionist.changes(keyOf(next(node))))),
     Option.getOrThrow
   )
 

@@ -8,22 +8,13 @@ import { ask, Chain, durable, hosting, inMemory, places, plain, Poke, run, Step,
 
 const Setting = Context.Service<string>("test/Setting")
 
-/** Effect 4 has a tag for each client. */
-const connection = "key" in SqlClient.TransactionConnection
-  ? SqlClient.TransactionConnection
-  : SqlClient.TransactionConnection(0)
-
-/** Effect 4 has other names for these. */
-const [logfmt, debug] = [Logger.logfmtLogger ?? Reflect.get(Logger, "formatLogFmt"), "Debug" ?? "Debug"]
+const connection = SqlClient.TransactionConnection(0)
 
 const nothing = () => Effect.void
 const inTransaction = SqlClient.makeWithTransaction({
-  transactionTag: connection,
   transactionService: connection,
   spanAttributes: [],
-  acquireConnection: "key" in SqlClient.TransactionConnection
-    ? Effect.succeed([undefined, {}])
-    : () => Effect.succeed({}),
+  acquireConnection: () => Effect.succeed({}),
   begin: nothing,
   commit: nothing,
   rollback: nothing,
@@ -58,14 +49,14 @@ const inherited = { ...configuration, ...ofRequest(false) }
 const inRequest = (body) =>
   Effect.suspend(() => {
     const lines: Array<string> = []
-    const logger = Logger.map(logfmt, (line) => void lines.push(line))
+    const logger = Logger.map(Logger.formatLogFmt, (line) => void lines.push(line))
     const request = inTransaction(Effect.gen(() => body(makeLook(lines))))
     return DistributedLock.withLock("seats")(() => request).pipe(
       Effect.withSpan("request"),
       Effect.withLogSpan("handling"),
       Effect.annotateLogs({ shop: "north" }),
       Effect.provideService(Setting, "on"),
-      Effect.provideService(References.MinimumLogLevel, debug),
+      Effect.provideService(References.MinimumLogLevel, "Debug"),
       Effect.provide(Logger.layer([logger])),
       Effect.scoped,
       Effect.provide(Layer.merge(ActorSystem.layerLocal(), DistributedLock.layerMemory))

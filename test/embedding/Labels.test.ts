@@ -1,18 +1,19 @@
 /** Log lines and spans say whose code has made them. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Schema } from "effect"
+import { Effect, Layer, Logger, References, Schema } from "effect"
 import { DurableQueue, Workflow } from "effect/workflow"
 import { ActorNode, DurableActor } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { DurableActorTest } from "synod/testing"
-import * as OldLogger from "../old/Logger.js"
 import { ask, Chain, durable, hosting, places, Step, until } from "./actors.js"
 
 /** Keeps the annotations of the last line with each text. */
 const recorder = () => {
   const lines = {}
-  const logger = OldLogger.make(({ annotations, message }) => lines[String(message)] = Object.fromEntries(annotations))
+  const logger = Logger.make(({ fiber, message }) => {
+    lines[String(message)] = fiber.getRef(References.CurrentLogAnnotations)
+  })
   return { lines, logging: Logger.layer([logger]) }
 }
 

@@ -18,7 +18,6 @@ import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
 import { Nodes } from "synod/testing"
 import { add, Counter } from "../durable/actors/actor-node/support.js"
-import * as OldLogger from "../old/Logger.js"
 import { going, id } from "../services/support.js"
 import { it as simulated } from "../simulated.js"
 
@@ -101,7 +100,7 @@ simulated.sim(
   Effect.gen(function*() {
     const lines: Array<string> = []
     const logger = Logger.layer([
-      OldLogger.make(({ logLevel, message }) => void lines.push(`${logLevel.label} ${message}`))
+      Logger.make(({ logLevel, message }) => void lines.push(`${logLevel.toUpperCase()} ${message}`))
     ], { mergeWithExisting: true })
     const layer = Layer.provide(ActorNode.layer([Counter], { partitions: 2, peers: nodes }), logger)
     const cluster = yield* Nodes.make()

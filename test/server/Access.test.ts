@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Option, Result } from "effect"
+import { Effect, Result } from "effect"
 import { TestClock } from "effect/testing"
 import { Tokens } from "synod/cluster/http/tokens"
 import { whilePermitted } from "synod/server/security/access"
@@ -14,6 +14,6 @@ it.effect("a claim whose client has left ends, and stops watching the tokens", (
     assert.strictEqual(tokens.listeners.size, 1)
     yield* Effect.sync(() => served.interruptUnsafe())
     yield* TestClock.adjust(1_000)
-    assert.isTrue(Option.isSome(yield* Effect.sync(() => Option.fromUndefinedOr(served.pollUnsafe()))))
+    assert.isDefined(served.pollUnsafe())
     assert.strictEqual(tokens.listeners.size, 0)
   }))

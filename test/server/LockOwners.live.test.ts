@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Option, Result } from "effect"
 import { Tokens } from "synod/cluster/http/tokens"
-import * as OldRandom from "../old/Random.js"
+import * as Choice from "synod/core/Choice"
 import { seedsTo } from "../scale.js"
 import { quiet } from "../services/support.js"
 import { serveStore } from "./realStore.js"
@@ -42,7 +42,7 @@ describe("a lock and ordinary keys", () => {
     quiet(Effect.gen(function*() {
       const { operator, revision, store } = yield* serve
       for (const seed of seedsTo(2, 3)) {
-        const random = OldRandom.make(seed)
+        const choice = Choice.random(seed)
         const name = `lock${seed}`
         const route = `/${seed % 2 === 0 ? "locks" : "elections"}/${name}`
         const written = new Map<string, unknown>()
@@ -54,7 +54,7 @@ describe("a lock and ordinary keys", () => {
           })
         for (let round = 0; round < 6; round++) {
           const { lease } = yield* store.leases.grant("1 hour")
-          const kind = yield* random.nextIntBetween(0, 4)
+          const kind = choice.below(4, "kind")
           if (kind < 2) yield* write(lease, kind === 0 ? lease : undefined)
           else yield* write((yield* revision) + kind) // about the number of the next lease
           assert.isNull((yield* operator("GET", route)).holder)

@@ -30,7 +30,10 @@ describe("locks over HTTP", () => {
       const order: Array<string> = []
       const waiting: Array<Fiber.Fiber<{ lease: number; token: number }>> = []
       for (const value of ["second", "third", "fourth"]) {
-        const acquire = Effect.tap(post("/locks/a%2Fb?wait=60000", { ttl: 60, value }), () => order.push(value))
+        const acquire = Effect.tap(
+          post("/locks/a%2Fb?wait=60000", { ttl: 60, value }),
+          Effect.sync(() => order.push(value))
+        )
         waiting.push(yield* Effect.forkChild(acquire))
         yield* queued("a%2Fb", waiting.length)
       }

@@ -1,11 +1,11 @@
 /** The configuration of `synod node`, from the command line and from a file. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
 import { formatAddress, isLoopback, parseAddress } from "synod/cluster/input/address"
 import * as NodeId from "synod/core/NodeId"
 import type { Given } from "synod/server/config"
 import { complete, parseFile } from "synod/server/config"
-import * as OldEither from "../old/Either.js"
 
 const given: Given = {
   id: "a",
@@ -26,7 +26,7 @@ const refusal = (
     return yield* complete({ ...given, ...change }, content, environment)
   }).pipe(
     Effect.result,
-    Effect.map(OldEither.match({ onLeft: (error) => error.message, onRight: () => "accepted" }))
+    Effect.map(Result.match({ onFailure: (error) => error.message, onSuccess: () => "accepted" }))
   )
 
 describe("addresses", () => {

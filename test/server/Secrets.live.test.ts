@@ -1,6 +1,6 @@
 /** Every secret is judged by what it contains, wherever it is given. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Option } from "effect"
+import { Effect, Layer, Logger, Option, Random } from "effect"
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -14,7 +14,6 @@ import * as Pbft from "synod/services/Pbft"
 import { connect } from "../../src/cli/internal/admin/connection.js"
 import { mistakeIn } from "../../src/core/internal/certificates.js"
 import { authority, member, stranger } from "../network/certificates.js"
-import * as OldRandom from "../old/Random.js"
 import { seedsTo } from "../scale.js"
 import { quiet } from "../services/support.js"
 
@@ -23,7 +22,7 @@ const otherKind = String(generateKeyPairSync("ed25519").privateKey.export({ type
 
 /** What a slip leaves of each file. */
 const damaged = (seed: number) =>
-  Effect.map(OldRandom.make(seed).next, (share) => {
+  Effect.map(Random.withSeed(Random.next, seed), (share) => {
     const cut = (text: string) => text.slice(0, 12 + Math.floor(share * (text.length - 24)))
     const common = (text: string) => ["", "\n", "<html>502</html>", "file.pem", cut(text), text.replace(/\n.*/, "")]
     const texts = {

@@ -1,10 +1,10 @@
 /** HTTP requests that are too long, interrupted or too many. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Metric from "effect/Metric"
 import * as Http from "node:http"
 import * as Net from "node:net"
 import * as Choice from "synod/core/Choice"
-import * as OldSupervisor from "../old/Supervisor.js"
 import { converse, maxValueBytes, serve } from "./serverSupport.js"
 
 /** Sends a body in chunks, without its length, and returns the status. */
@@ -42,9 +42,13 @@ describe("a request that ends without a normal answer", () => {
 
   it.live("frees its place when its client disconnects at any moment, and counts as 499", () =>
     Effect.gen(function*() {
-      const supervisor = yield* OldSupervisor.track
-      const { ask, control, port } = yield* Effect.withSupervisor(serve(300), supervisor)
-      const before = (yield* supervisor.value).length
+      let fibers = 0
+      const counting = Effect.provideService(Metric.FiberRuntimeMetrics, {
+        recordFiberStart: () => fibers++,
+        recordFiberEnd: () => fibers--
+      })
+      const { ask, control, port } = yield* counting(serve(300))
+      const before = fibers
       const choice = Choice.random(5)
       const leave = (request: string, turns: number) =>
         Effect.callback<void>((resume) => {
@@ -67,7 +71,7 @@ describe("a request that ends without a normal answer", () => {
       yield* Effect.forEach(Array.from({ length: 20 }), () => leave(`${put}v`, 200), { concurrency: 20 })
       yield* metric(ask, "synod_http_in_flight 1")
       assert.match((yield* ask("GET", "/metrics")).text, /synod_http_requests_total\{method="PUT",status="499"\} [1-9]/)
-      yield* Effect.repeat(supervisor.value, { until: (fibers) => fibers.length === before }).pipe(
+      yield* Effect.repeat(Effect.sleep(1), { until: () => fibers === before }).pipe(
         Effect.timeoutOrElse({ duration: "20 seconds", orElse: () => Effect.fail(new Error("fibers are left")) })
       )
     }))

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Option, Scope, Stream } from "effect"
 import { Client } from "synod/client"
 import * as NodeHttp from "synod/client/NodeHttp"
+import * as Choice from "synod/core/Choice"
 import { FaultInjection } from "synod/network/FaultInjection"
 import * as Network from "synod/network/Network"
 import * as Server from "synod/server/http/server"
@@ -10,7 +11,6 @@ import * as Removal from "synod/services/consensus/internal/replica/members/remo
 import { KeyValue } from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
-import * as OldRandom from "../old/Random.js"
 import { seedsTo } from "../scale.js"
 import type { Name } from "../services/support.js"
 import { cluster, going, id, memoryGrounds, names, quiet } from "../services/support.js"
@@ -98,7 +98,7 @@ describe("a stream at a member that cannot serve", () => {
         assert.deepEqual(leaders, ["old", ""])
         assert.strictEqual((yield* ask(`${origin(lost)}/watch?from=1`)).status, 503)
         assert.isTrue(
-          Option.isSome(yield* Effect.sync(() => Option.fromUndefinedOr(waiter.pollUnsafe()))),
+          waiter.pollUnsafe() !== undefined,
           "the wait for the lock has ended"
         )
         const again = yield* ask(`${origin(lost)}/watch`, { headers: { "last-event-id": "1" } })
@@ -153,11 +153,11 @@ describe("a watch at a single node", () => {
         const { port } = node.server.address
         const client = yield* connect([`http://127.0.0.1:${port}`])
         const seen = yield* collect(Stream.map(client.watch({ key: "k", from: 1 }), ({ events }) => events[0]))
-        const random = OldRandom.make(seed)
+        const choice = Choice.random(seed)
         for (let round = 1; round <= 3; round++) {
           const { server, stop, store } = node
           const noise = Effect.flatMap(
-            random.nextIntBetween(1, 9),
+            Effect.sync(() => 1 + choice.below(8, "number")),
             (count) => Effect.orDie(Effect.replicateEffect(store.put("other", ""), count))
           )
           yield* store.put("k", "v")

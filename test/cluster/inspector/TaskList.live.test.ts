@@ -6,10 +6,9 @@ import { Task } from "synod/durable"
 import { expect, it, onTestFinished } from "vitest"
 import { secretOf, served, tokens } from "../../durable/actors/operations/served.js"
 import { chromium, skipped } from "../../lab/explorer/chromium.js"
-import * as OldSchedule from "../../old/Schedule.js"
 
 const payload = { event: Schema.String }
-const retry = OldSchedule.whileInput(Schedule.spaced("1 hour"), (error) => error !== "HTTP 410")
+const retry = Schedule.while(Schedule.spaced("1 hour"), ({ input }) => input !== "HTTP 410")
 const Webhook = Task.make("Webhook", { payload, retry })
 const SendMail = Task.make("SendMail", { payload })
 const patience = { timeout: 60_000, interval: 200 }

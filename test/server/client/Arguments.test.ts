@@ -1,8 +1,9 @@
 /** Law: an operation with a wrong argument fails alone, before anything is sent. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
-import { HttpClient, HttpClientError, HttpClientResponse } from "effect/http"
+import { HttpClient, HttpClientResponse } from "effect/http"
 import { Client } from "synod/client"
+import { transportError } from "synod/server/client/internal/httpErrors"
 
 const connect = (answer: () => Response | undefined) =>
   Effect.gen(function*() {
@@ -11,7 +12,7 @@ const connect = (answer: () => Response | undefined) =>
       bodies.push(request.body._tag === "Uint8Array" ? new TextDecoder().decode(request.body.body) : "")
       const response = answer()
       return response === undefined
-        ? Effect.fail(new HttpClientError.RequestError({ request, reason: "Transport", cause: { code: "ECONNRESET" } }))
+        ? Effect.fail(transportError(request, { code: "ECONNRESET" }))
         : Effect.succeed(HttpClientResponse.fromWeb(request, response))
     })
     const made = Client.make({ endpoints: ["http://127.0.0.1"] })

@@ -5,7 +5,6 @@ import { build } from "esbuild"
 import * as Http from "node:http"
 import type * as Net from "node:net"
 import { fileURLToPath } from "node:url"
-import { edition } from "synod/network/codec/tree/Schemas"
 import { chromium, skipped, visit } from "../../lab/explorer/chromium.js"
 import { quiet } from "../../services/support.js"
 import { serveStore } from "../realStore.js"
@@ -13,7 +12,7 @@ import { serveStore } from "../realStore.js"
 const root = fileURLToPath(new URL("../../..", import.meta.url))
 
 const program = `
-  import { FetchHttpClient } from "${edition === 3 ? "@effect/platform" : "effect/http"}"
+  import { FetchHttpClient } from "effect/http"
   import { Effect, Layer, Option, Stream } from "effect"
   import { Client } from "./src/client.js"
 

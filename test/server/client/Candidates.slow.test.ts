@@ -1,10 +1,10 @@
 /** Holders and candidates, on virtual time, with a simulated member. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, References } from "effect"
-import { HttpClient, HttpClientError, HttpClientResponse } from "effect/http"
+import { Effect, Fiber, Random, References } from "effect"
+import { HttpClient, HttpClientResponse } from "effect/http"
 import { TestClock } from "effect/testing"
 import { Client, ClientError } from "synod/client"
-import * as OldRandom from "../../old/Random.js"
+import { transportError } from "synod/server/client/internal/httpErrors"
 import { seedsTo } from "../../scale.js"
 
 /** A member that grants each lock at once, and renews each lease. */
@@ -25,7 +25,7 @@ const connect = Effect.gen(function*() {
   }
   const http = HttpClient.make((request, url) => {
     const cause = { cause: { code: "ECONNREFUSED" } }
-    if (member.isDown) return Effect.fail(new HttpClientError.RequestError({ request, reason: "Transport", cause }))
+    if (member.isDown) return Effect.fail(transportError(request, cause))
     if (member.refusal !== "") {
       const refusal = { _tag: "Unavailable", executed: false, reason: member.refusal, message: "refused" }
       return Effect.succeed(HttpClientResponse.fromWeb(request, Response.json(refusal, { status: 503 })))
@@ -59,7 +59,7 @@ describe("a candidate", () => {
         if (seed % 2 === 0) member.claims.clear()
         else {
           member.isDown = true
-          yield* pass(yield* OldRandom.make(seed).nextIntBetween(8, 14))
+          yield* pass(yield* Random.withSeed(Random.nextIntBetween(8, 13), seed))
           assert.strictEqual(running.size, 0)
           member.isDown = false
         }

@@ -2,7 +2,6 @@ import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Option, Result, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { Client, ClientError } from "synod/client"
-import * as OldStream from "../../old/Stream.js"
 import { quiet } from "../../services/support.js"
 import { serveStore } from "../realStore.js"
 
@@ -107,7 +106,8 @@ describe("a client over HTTP", () => {
       const seen: Array<Client.Leader> = []
       yield* Effect.forkScoped(
         client.elections.observe("boss").pipe(
-          OldStream.filterMap((leader) => leader),
+          Stream.map(Option.toArray),
+          Stream.flattenIterable,
           Stream.runForEach((leader) => Effect.sync(() => seen.push(leader)))
         )
       )

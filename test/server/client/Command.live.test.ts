@@ -1,4 +1,4 @@
-/** The client in a plain Effect 4 application, against the command, whose server runs on Effect 3. */
+/** The client in a plain application, against members that the command runs. */
 import { assert, describe, it } from "@effect/vitest"
 import { Config, ConfigProvider, Effect, Fiber, Layer, Option, Schedule, Stream } from "effect"
 import { FetchHttpClient, HttpClient } from "effect/http"
@@ -13,9 +13,9 @@ import { join } from "node:path"
 import process from "node:process"
 import { Client, ClientError } from "synod/client"
 import * as NodeHttp from "synod/client/NodeHttp"
-import { freePort, freePorts } from "../../benchmarks/harness/Ports.js"
-import { loopback } from "../network/certificates.js"
-import { repository } from "../repository.js"
+import { freePort, freePorts } from "../../../benchmarks/harness/Ports.js"
+import { loopback } from "../../network/certificates.js"
+import { repository } from "../../repository.js"
 
 const connect = (options: Client.Options, http: Layer.Layer<HttpClient.HttpClient> = NodeHttp.layer()) =>
   Effect.flatMap(Layer.build(http), (services) => Effect.provide(Client.make(options), services))

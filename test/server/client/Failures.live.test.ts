@@ -1,10 +1,11 @@
 /** What was never sent is not executed, each error has its cause, and nothing waits for what time cannot cure. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Option, Stream } from "effect"
-import { FetchHttpClient, HttpClient, HttpClientError, HttpClientResponse } from "effect/http"
+import { FetchHttpClient, HttpClient, HttpClientResponse } from "effect/http"
 import { inspect } from "node:util"
 import { Client } from "synod/client"
 import * as NodeHttp from "synod/client/NodeHttp"
+import { transportError } from "synod/server/client/internal/httpErrors"
 import { authority, loopback, member, stranger } from "../../network/certificates.js"
 import { going, quiet } from "../../services/support.js"
 import { serveStore } from "../realStore.js"
@@ -82,7 +83,7 @@ const simulated = (answer: () => Response | object, token?: string) =>
         const cause = answer()
         return cause instanceof Response
           ? Effect.succeed(HttpClientResponse.fromWeb(request, cause))
-          : Effect.fail(new HttpClientError.RequestError({ request, reason: "Transport", cause }))
+          : Effect.fail(transportError(request, cause))
       })
     )
   )

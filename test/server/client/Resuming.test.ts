@@ -1,9 +1,7 @@
-/** `park` and `resumeHere`, compared with their twin: `Effect.async`. */
+/** `resumeHere`, compared with its twin: `Effect.callback`. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Scheduler } from "effect"
-import * as Context from "effect/Context"
-import { currentCaller, park, resumeHere } from "synod/server/client/internal/callers"
-import * as OldScheduler from "../../old/Scheduler.js"
+import { Effect, Exit, Fiber, Scheduler } from "effect"
+import { type Caller, resumeHere } from "synod/server/client/internal/callers"
 
 type Step = "answer" | "interrupt" | "pause"
 type Answer = (exit: Exit.Exit<number>) => void
@@ -12,9 +10,9 @@ type Wait = (register: (answer: Answer) => void) => Effect.Effect<number>
 const twin: Wait = (register) => Effect.callback((resume) => void register(resume))
 
 const parked: Wait = (register) =>
-  park((resume) => {
-    const caller = currentCaller()
-    register((exit) => resumeHere(caller, resume, exit))
+  Effect.callback((resume) => {
+    const caller = { fiber: Fiber.getCurrent()!, resume } as Caller
+    register((exit) => resumeHere(caller, exit))
   })
 
 /** What a fiber sees that waits for an answer, and then for one more in a finalizer. */
@@ -54,11 +52,16 @@ describe("a caller of a batch", () => {
   })
 
   it("runs at once, unless it has a scheduler of its own", () => {
-    assert.deepEqual(answered(Context.get(Context.empty(), Scheduler.Scheduler)).pollUnsafe(), Exit.succeed(1))
-    const scheduler = new OldScheduler.ControlledScheduler()
-    const fiber = answered(scheduler)
+    assert.deepEqual(answered(Scheduler.Scheduler.defaultValue()).pollUnsafe(), Exit.succeed(1))
+    const tasks: Array<() => void> = []
+    const step = () => tasks.splice(0).forEach((task) => task())
+    const fiber = answered({
+      executionMode: "async",
+      shouldYield: () => false,
+      makeDispatcher: () => ({ scheduleTask: (task) => tasks.push(task), flush: step })
+    })
     assert.isUndefined(fiber.pollUnsafe())
-    scheduler.step()
+    step()
     assert.deepEqual(fiber.pollUnsafe(), Exit.succeed(1))
   })
 })

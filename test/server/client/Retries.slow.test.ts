@@ -1,9 +1,9 @@
 /** Tests which operations a client repeats, on virtual time, with simulated members. */
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Config, ConfigProvider, Effect, Fiber, Option, Result, Stream } from "effect"
-import { HttpClient, HttpClientError, HttpClientResponse } from "effect/http"
+import { Clock, Config, ConfigProvider, Effect, Fiber, Option, Result, Schema, Stream } from "effect"
+import { HttpClient, HttpClientResponse } from "effect/http"
 import { Client } from "synod/client"
-import * as OldConfig from "../../old/Config.js"
+import { transportError } from "synod/server/client/internal/httpErrors"
 import { adjust } from "../../virtualTime.js"
 
 interface Asked {
@@ -36,7 +36,7 @@ const connect = (answer: (asked: Asked, count: number) => Answer) =>
       if (answered === "silence") return Effect.never
       return answered instanceof Response
         ? Effect.succeed(HttpClientResponse.fromWeb(request, answered))
-        : Effect.fail(new HttpClientError.RequestError({ request, reason: "Transport", cause: { cause: answered } }))
+        : Effect.fail(transportError(request, { cause: answered }))
     })
     const endpoints = ["http://a:1", "http://b:1/", "http://c:1"]
     const client = yield* Effect.provideService(Client.make({ endpoints }), HttpClient.HttpClient, http)
@@ -63,7 +63,7 @@ const passing = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
     const fiber = yield* Effect.forkChild(effect)
     for (
       let i = 0;
-      i < 200 && Option.isNone(yield* Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())));
+      i < 200 && fiber.pollUnsafe() === undefined;
       i++
     ) yield* adjust("100 millis")
     return yield* Fiber.join(fiber)
@@ -78,7 +78,7 @@ describe("the options of a client", () => {
         return Effect.succeed(HttpClientResponse.fromWeb(request, json({ outcomes: [{ _tag: "Get", key: "k" }] })))
       })
       const layer = Client.layerConfig({
-        endpoints: OldConfig.array(Config.String(), "SYNOD_ENDPOINTS"),
+        endpoints: Config.Array(Schema.String, "SYNOD_ENDPOINTS"),
         token: Config.Redacted("SYNOD_TOKEN"),
         insecurePlainHttp: Config.succeed(true)
       })
@@ -89,7 +89,7 @@ describe("the options of a client", () => {
           Effect.provideService(
             ConfigProvider.ConfigProvider,
             ConfigProvider.fromEnvRecord(
-              Object.fromEntries(new Map([["SYNOD_ENDPOINTS", endpoints], ["SYNOD_TOKEN", "secret"]])),
+              { SYNOD_ENDPOINTS: endpoints, SYNOD_TOKEN: "secret" },
               { preserveEmptyStrings: true }
             )
           )
@@ -323,11 +323,11 @@ describe("a lock of a client", () => {
       const lost = yield* Effect.forkChild(lock.lost)
       const pass = (steps: number) => Effect.replicateEffect(adjust("500 millis"), steps)
       yield* pass(24)
-      assert.deepEqual(yield* Effect.sync(() => Option.fromUndefinedOr(lost.pollUnsafe())), Option.none())
+      assert.isUndefined(lost.pollUnsafe())
       assert.isAtLeast(asked.filter(({ target }) => target.includes("keepalive")).length, 4)
       isSilent = true
       yield* pass(6)
       isSilent = false
-      assert.isTrue(Option.isSome(yield* Effect.sync(() => Option.fromUndefinedOr(lost.pollUnsafe()))))
+      assert.isDefined(lost.pollUnsafe())
     }))
 })

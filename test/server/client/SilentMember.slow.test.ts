@@ -1,6 +1,6 @@
 /** A member that is paused, or that a paused client has kept waiting, fails no operation. */
 import { expect, it } from "@effect/vitest"
-import { Clock, Effect, Fiber, Option } from "effect"
+import { Clock, Effect, Fiber } from "effect"
 import { HttpClient, HttpClientResponse } from "effect/http"
 import { TestClock } from "effect/testing"
 import { Client } from "synod/client"
@@ -17,7 +17,7 @@ const clientOf = (answer) => {
 const settle = (effect) =>
   Effect.gen(function*() {
     const fiber = yield* Effect.forkChild(effect)
-    while ((yield* Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())))._tag === "None") {
+    while (fiber.pollUnsafe() === undefined) {
       yield* Effect.promise(() => new Promise(setImmediate)) // bodies are read by promises
       yield* TestClock.adjust(10)
     }

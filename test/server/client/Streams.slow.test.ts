@@ -1,8 +1,9 @@
 /** When a stream that has not begun gives up, on virtual time. */
 import { expect, it } from "@effect/vitest"
-import { Effect, Option, References, Stream } from "effect"
-import { HttpClient, HttpClientError } from "effect/http"
+import { Effect, References, Stream } from "effect"
+import { HttpClient } from "effect/http"
 import { Client } from "synod/client"
+import { transportError } from "synod/server/client/internal/httpErrors"
 import { adjust } from "../../virtualTime.js"
 
 /** Watches one member for three timeouts of the client. Each connection fails with the code for its number. */
@@ -11,7 +12,7 @@ const endOfWatch = (codeOf: (connection: number) => string, millisOf = (_connect
     let connections = 0
     const http = HttpClient.make((request) => {
       const cause = { cause: { code: codeOf(++connections) } }
-      const failure = Effect.fail(new HttpClientError.RequestError({ request, reason: "Transport", cause }))
+      const failure = Effect.fail(transportError(request, cause))
       return millisOf(connections) === 0 ? failure : Effect.delay(failure, millisOf(connections))
     })
     const client = yield* Client.make({ endpoints: ["http://127.0.0.1:1"], timeout: 1_000 }).pipe(
@@ -20,7 +21,8 @@ const endOfWatch = (codeOf: (connection: number) => string, millisOf = (_connect
     const watch = yield* Effect.forkScoped(Effect.flip(Stream.runDrain(client.watch())))
     for (let i = 0; i < 30; i++) yield* adjust(100)
     expect(connections).toBeGreaterThan(5)
-    return Option.getOrUndefined(yield* Effect.flatMap(watch.poll, Effect.transposeOption))?._tag
+    const end = watch.pollUnsafe()
+    return end && (yield* end)._tag
   }).pipe(Effect.provideService(References.MinimumLogLevel, "Error"))
 
 it.effect("a watch outlasts an outage in which its member is killed again and again", () =>

@@ -20,7 +20,7 @@ const consensus = Raft.layer({ node: "a", nodes: ["a"], seed: 1, maxStateBytes: 
 const fill = <E extends { readonly _tag: string }>(add: (i: number) => Effect.Effect<unknown, E>) =>
   Effect.gen(function*() {
     let count = 0
-    const error = yield* Effect.flip(Effect.forever(Effect.suspend(() => Effect.tap(add(count), () => count++))))
+    const error = yield* Effect.flip(Effect.forever(Effect.suspend(() => Effect.map(add(count), () => count++))))
     expect(error).toMatchObject({ reason: "Full" })
     return count
   })

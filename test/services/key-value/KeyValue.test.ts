@@ -13,7 +13,8 @@ const alone = (cluster: Cluster, name: Name) => cluster.partition(Grudge.compone
 const reasonOf = <A>(exit: Exit.Exit<A, { readonly _tag: string; readonly reason: string }>): string =>
   Exit.match(exit, {
     onSuccess: () => "success",
-    onFailure: (cause) => cause._tag === "Fail" ? `${cause.error._tag} ${cause.error.reason}` : cause._tag
+    onFailure: ({ reasons }) =>
+      reasons.map((one) => one._tag === "Fail" ? `${one.error._tag} ${one.error.reason}` : one._tag).join()
   })
 
 describe("KeyValue over Raft", () => {

@@ -7,11 +7,11 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import * as Option from "effect/Option"
 import * as Ref from "effect/Ref"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import * as Choice from "synod/core/Choice"
+import { onlyError } from "synod/fibers/Causes"
 import * as History from "synod/lab/consistency/History"
 import * as Linearizability from "synod/lab/consistency/Linearizability"
 import * as Locks from "synod/lab/consistency/Locks"
@@ -128,7 +128,7 @@ describe("a hand-over", () => {
         yield* cluster.isolate(leader)
         const released = yield* Effect.forkChild(Scope.close(holder, Exit.void))
         yield* Effect.repeat(Effect.sleep(1), { until: () => tokens.length === 3 })
-        expect(Option.isNone(yield* Effect.sync(() => Option.fromUndefinedOr(released.pollUnsafe())))).toBe(true)
+        expect(released.pollUnsafe()).toBeUndefined()
         expect(tokens).toEqual(tokens.toSorted((a, b) => a < b ? -1 : 1))
         yield* Fiber.joinAll([released, ...waiters])
         expect(yield* one!.inspect("x")).toEqual({ holders: [], queue: [] })
@@ -268,8 +268,8 @@ describe("a history", () => {
             if (Exit.isSuccess(exit)) {
               if (isScoped) recorder.ok(holder, true)
               else recorder.info(holder)
-            } else if (exit.cause._tag === "Fail" && exit.cause.error._tag === "LockTimeout") recorder.ok(holder, false)
-            else if (exit.cause._tag === "Fail" && exit.cause.error._tag === "LockUnavailable") recorder.fail(holder)
+            } else if (onlyError(exit.cause)?._tag === "LockTimeout") recorder.ok(holder, false)
+            else if (onlyError(exit.cause)?._tag === "LockUnavailable") recorder.fail(holder)
             else recorder.info(holder)
             yield* Effect.sleep(own.below(40, "think"))
           }

@@ -4,12 +4,12 @@ import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
 import * as Layer from "effect/Layer"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import type { DistributedLockService, LockOptions } from "synod/services/DistributedLock"
 import { DistributedLock } from "synod/services/DistributedLock"
-import * as OldEffect from "../../old/Effect.js"
 import { isSoak } from "../../scale.js"
 import { going } from "../support.js"
 import { lockCluster } from "./lockSupport.js"
@@ -66,9 +66,11 @@ for (const [ground, service] of grounds) {
         [
           "in a race",
           (work) =>
-            OldEffect.raceWith(work, work, {
-              onSelfDone: (_, other) => Fiber.join(other),
-              onOtherDone: (_, self) => Fiber.join(self)
+            // the first side waits for the second, so that both work
+            Effect.flatMap(Latch.make(), (done) => {
+              let left = 2
+              const side = Effect.andThen(work, () => --left === 0 ? done.open : done.await)
+              return Effect.race(side, side)
             })
         ]
       ]

@@ -33,7 +33,7 @@ const onLog = (says: string, tell: (nodes: Nodes) => Effect.Effect<unknown, unkn
         const engine = MemoryLog.make({ faults: { delay: 10 }, timeout: "1 minute" })
         const network = Layer.succeedContext(yield* Layer.build(Network.layerMemory()))
         let appends = 0
-        const counted = (node: string): SharedLog["Type"] => {
+        const counted = (node: string): SharedLog["Service"] => {
           const log = engine.connect(node)
           const open = (name: string) =>
             Effect.map(log.open(name), (found) => ({
@@ -47,7 +47,7 @@ const onLog = (says: string, tell: (nodes: Nodes) => Effect.Effect<unknown, unkn
         }
         const start = (node: string) =>
           Effect.gen(function*() {
-            const own = yield* Scope.fork(yield* Effect.scope, { _tag: "Sequential" })
+            const own = yield* Scope.fork(yield* Effect.scope, "sequential")
             const layer = DistributedLock.layer({ lease: "10 minutes" }).pipe(
               Layer.provide(LogConsensus.layer({ node, cluster: "test", seed: 1 })),
               Layer.provide([network, Layer.succeed(SharedLog, counted(node))])
@@ -90,7 +90,7 @@ describe("the release of a lock", () => {
         const ends = (fiber: Fiber.Fiber<unknown, unknown>) =>
           Effect.andThen(
             Effect.sleep(500),
-            Effect.map(Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())), Option.isSome)
+            Effect.sync(() => fiber.pollUnsafe() !== undefined)
           )
         expect(yield* ends(yield* Effect.forkChild(a.withLock("x")(() => engine.pause)))).toBe(true)
         yield* engine.resume

@@ -2,25 +2,22 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Metric from "effect/Metric"
 import * as TestClock from "effect/testing/TestClock"
 import * as Tracer from "effect/Tracer"
 import type { LockOptions } from "synod/services/DistributedLock"
 import { DistributedLock } from "synod/services/DistributedLock"
-import * as OldEffect from "../../old/Effect.js"
-import * as OldMetric from "../../old/Metric.js"
-import * as OldMetricState from "../../old/MetricState.js"
-import * as OldTracer from "../../old/Tracer.js"
 
 /** Returns the number and the sum of seconds of each histogram, and the value of the gauge. */
-const measured = Effect.map(OldMetric.snapshot, (pairs) => {
-  const of = (name: string) => pairs.find(({ metricKey }) => metricKey.name === `synod_lock_${name}`)?.metricState
+const measured = Effect.map(Metric.snapshot, (all) => {
+  const of = (name: string) => all.find(({ id }) => id === `synod_lock_${name}`)
   const histogram = (name: string) => {
-    const state = of(name)
-    return state !== undefined && OldMetricState.isHistogramState(state) ? [state.count, state.sum] : [0, 0]
+    const found = of(name)
+    return found?.type === "Histogram" ? [found.state.count, found.state.sum] : [0, 0]
   }
   const waiting = of("waiting")
   return {
-    waiting: waiting !== undefined && OldMetricState.isGaugeState(waiting) ? Number(waiting.value) : 0,
+    waiting: waiting?.type === "Gauge" ? Number(waiting.state.value) : 0,
     waits: histogram("wait_seconds"),
     holds: histogram("hold_seconds")
   }
@@ -59,12 +56,11 @@ describe("the spans of locks", () => {
   /** The attributes of the spans that a program opens under a parent. */
   const spansOf = <A, E, R>(program: Effect.Effect<A, E, R>, isSampled: boolean | undefined) =>
     Effect.gen(function*() {
-      const own = yield* OldEffect.tracer
+      const own = yield* Effect.tracer
       const spans: Array<Tracer.Span> = []
-      const tracer = OldTracer.make({
-        context: (f) => f(),
-        span: (...args) => {
-          const span = own.span(...args)
+      const tracer = Tracer.make({
+        span: (options) => {
+          const span = own.span(options)
           spans.push(span)
           return span
         }

@@ -1,7 +1,6 @@
 /** A lease is renewed a third of its time after the last request was sent, however late the answer came. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as TestClock from "effect/testing/TestClock"
 import { hold } from "../../../src/server/client/internal/lease.js"
@@ -13,7 +12,7 @@ const isLost = (lease: Effect.Effect<{ readonly lost: Effect.Effect<void> }, unk
   Effect.gen(function*() {
     const waiting = yield* Effect.forkChild(Effect.flatMap(lease, ({ lost }) => lost))
     for (let i = 0; i < 100; i++) yield* TestClock.adjust(100)
-    return Option.isSome(yield* Effect.sync(() => Option.fromUndefinedOr(waiting.pollUnsafe())))
+    return waiting.pollUnsafe() !== undefined
   })
 
 it.effect("a leadership that was granted late is kept, unless its time is over", () =>

@@ -10,7 +10,6 @@ import { DistributedLock } from "synod/services/DistributedLock"
 import * as Raft from "synod/services/Raft"
 import type { StartError, Status } from "synod/services/ReplicatedStateMachine"
 import { Consensus } from "synod/services/ReplicatedStateMachine"
-import * as OldLayer from "../../old/Layer.js"
 import type { Name } from "../support.js"
 import { id, memoryGrounds, names } from "../support.js"
 
@@ -41,11 +40,11 @@ export const lockCluster = (
       const ground = Layer.succeedContext(grounds[name])
       const own = yield* Scope.fork(scope, "sequential")
       let node: Omit<Node, "locks"> | undefined
-      const seen = OldLayer.map(
+      const seen = Layer.flatMap(
         Layer.provide(Raft.layer({ node: name, nodes: names, seed: name.charCodeAt(0) }), ground),
         (context) => {
           const consensus = Context.get(context, Consensus)
-          return Context.make(Consensus, {
+          return Layer.succeed(Consensus, {
             ...consensus,
             replicate: (machine) =>
               Effect.tap(consensus.replicate(machine), (replica) =>

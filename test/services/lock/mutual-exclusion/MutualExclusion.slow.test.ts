@@ -5,7 +5,6 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
-import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as Choices from "synod/core/Choice"
 import * as FaultInjection from "synod/network/FaultInjection"
@@ -100,11 +99,11 @@ describe.each(Object.entries(layers))("%s", (_, layer) => {
       const old = yield* Deferred.await(entered)
       const waiting = yield* Effect.forkScoped(second.withLock(Effect.succeed))
       yield* Effect.sleep(1_000)
-      expect(yield* Effect.sync(() => Option.fromUndefinedOr(waiting.pollUnsafe()))).toMatchObject({ _tag: "None" })
+      expect(waiting.pollUnsafe()).toBeUndefined()
       yield* Scope.close(scope, Exit.void)
       expect(yield* Effect.flip(first.withLock(Effect.succeed))).toMatchObject({ _tag: "ExclusionStopped", node: "a" })
       yield* Effect.sleep(1_000)
-      expect(yield* Effect.sync(() => Option.fromUndefinedOr(waiting.pollUnsafe()))).toMatchObject({ _tag: "None" })
+      expect(waiting.pollUnsafe()).toBeUndefined()
       const again = yield* start(layer, "a", grounds.a)
       const next = yield* Fiber.join(waiting)
       expect(next).toBeGreaterThan(old)
