@@ -176,7 +176,7 @@ describe.skipIf(binaries() === undefined)("a store with version 1 of the tables"
         const migration = yield* Effect.forkChild(migrate)
         yield* untilWaiting(1)
         const calls = [claimer(claimAt(before)), committer(commitAt(before))]
-        const begun = yield* Effect.forkChild(Effect.all(calls.map(Effect.ignore), { concurrency: 2 }))
+        const begun = yield* Effect.forkChild(Effect.all(calls.map((call) => Effect.ignore(call)), { concurrency: 2 }))
         yield* untilWaiting(3)
         yield* blocker("ROLLBACK")
         yield* Fiber.join(migration)

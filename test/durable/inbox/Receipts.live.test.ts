@@ -1,5 +1,6 @@
 /** Background work changes a table of a real PostgreSQL server exactly once. */
 import { Context, Effect, Layer, Schedule, Schema, Stream } from "effect"
+import { WithTransaction } from "effect/cluster/ClusterSchema"
 import * as PersistedQueue from "effect/persistence/PersistedQueue"
 import { Activity, Workflow } from "effect/workflow"
 import { ActorStore, DurableActor, DurableActors, Task } from "synod"
@@ -63,11 +64,7 @@ const only = (effect) =>
 
 const valueOf = (text) => Effect.map(statement(`SELECT ${text} AS value`), ([{ value }]) => value)
 
-/** Effect 3 has no such annotation. */
-const transactional = async () => {
-  const { WithTransaction } = await import(["effect", "cluster", "ClusterSchema"].join("/"))
-  return { annotations: Context.make(WithTransaction, true) }
-}
+const transactional = { annotations: Context.make(WithTransaction, true) }
 
 const all = [ActorWorkflows.engine(), ActorQueues.store(), SqlInbox.actor()]
 
@@ -545,7 +542,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
         AS $$ BEGIN ASSERT current_user = '${role}'; RETURN NULL; END $$;
       CREATE CONSTRAINT TRIGGER check_role AFTER UPDATE ON counter INITIALLY DEFERRED
         FOR EACH ROW EXECUTE FUNCTION check_role()`)
-      const options = way === "once" ? {} : await transactional()
+      const options = way === "once" ? {} : transactional
       const run = host(
         all,
         body(function*(id) {
@@ -564,7 +561,7 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
 
   it("stores the result of an activity with `WithTransaction` beside its change", async () => {
     const { counter, host, logged } = await open()
-    const { annotations } = await transactional()
+    const { annotations } = transactional
     let runs = 0
     const next = Effect.map(increment, () => `run ${++runs}`)
     const first = flaky(1)

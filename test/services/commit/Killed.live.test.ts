@@ -128,7 +128,7 @@ describe("a process that is killed by SIGKILL, over TCP", () => {
       const dying = yield* Effect.forkChild(killed(place, "b", moment))
       // a node that is not there yet is a late vote
       const ran = yield* Effect.repeat(a.commit.run(work, { await: "decision" }), {
-        until: ({ _tag }) => Effect.map(dying.poll, (ended) => _tag === "Committed" || Option.isSome(ended))
+        until: ({ _tag }) => _tag === "Committed" || dying.pollUnsafe() !== undefined
       })
       yield* Fiber.join(dying)
       expect(ran._tag).toBe(outcome)

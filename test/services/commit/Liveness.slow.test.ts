@@ -1,6 +1,7 @@
 /** A node of atomic commit that was full becomes free, and a caller can leave while other nodes are down. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "synod/core/NodeId"
@@ -9,7 +10,6 @@ import * as Nodes from "synod/lab/testing/Nodes"
 import * as Raft from "synod/services/Raft"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
-import * as OldEffect from "../../old/Effect.js"
 
 const nodes = ["a", "b", "c"]
 const { payload } = TransactionalStore
@@ -49,6 +49,10 @@ const add = (at: ReadonlyArray<string>, key = "key") =>
 const simulated = <A, E>(program: Effect.Effect<A, E, Scope.Scope>) =>
   Effect.flatMap(Deterministic.run(program, { preemption: 0 }), ({ exit }) => exit)
 
+/** A stop cannot be interrupted, so the timeout waits for another fiber. */
+const stopsInTime = (stop: Effect.Effect<void>) =>
+  Effect.flatMap(Effect.forkDetach(stop), (fiber) => Effect.timeout(Fiber.join(fiber), "20 seconds"))
+
 it.live.each([2, 8])(
   "law: with room for %i transactions, one after the other commits, from any coordinator",
   (room) =>
@@ -73,7 +77,7 @@ it.live.each(["replicated", "paxos"] as const)(
         yield* Effect.delay(a!.run(add(["a", "b"])), 1_000)
         yield* Effect.forkChild(a!.run(add(["a", "b"])))
         yield* Effect.delay(Effect.all([b!.kill, c!.kill]), millis)
-        yield* Effect.timeout(OldEffect.disconnect(a!.stop), "20 seconds")
+        yield* stopsInTime(a!.stop)
       })))
 )
 
@@ -86,5 +90,5 @@ it.live("a node stops while a commit in one phase waits for the lock of a transa
     yield* Effect.forkChild(a!.run(add(["a"])))
     yield* Effect.sleep(100)
     expect(yield* a!.run(Effect.flatMap(TwoPhaseCommit.TwoPhaseCommit, ({ inDoubt }) => inDoubt))).toHaveLength(1)
-    yield* Effect.timeout(OldEffect.disconnect(a!.stop), "20 seconds")
+    yield* stopsInTime(a!.stop)
   })))

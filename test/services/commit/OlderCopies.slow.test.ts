@@ -13,7 +13,6 @@ import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { Nodes } from "synod/testing"
 import { afterEach, describe, expect, vi } from "vitest"
-import * as OldRandom from "../../old/Random.js"
 import { sized } from "../../scale.js"
 import { it } from "../../simulated.js"
 import { Recording } from "./support.js"
@@ -168,7 +167,7 @@ it.sim(
   Effect.gen(function*() {
     const { a, accept, stores } = yield* start((options) =>
       TwoPhaseCommit.layerReplicated(options).pipe(
-        Layer.provide(Layer.suspend(() => Layer.succeed(Random.Random, OldRandom.make(options.node)))),
+        Layer.provide(Layer.suspend(() => Layer.effect(Random.Random, Random.withSeed(Random.Random, options.node)))),
         Layer.provide(Raft.layer({ node: options.node, nodes }))
       )
     )

@@ -65,8 +65,8 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
     [
       "whose inner transaction caught it",
       both(add("x"), (sql) => sql.withTransaction(Effect.ignore(fails(sql)))),
-      // Effect 4 releases the savepoint, so the work itself fails
-      "forkChild" in Effect ? "current transaction is aborted" : "rolled the transaction back"
+      // Effect releases the savepoint, so the work itself fails
+      "current transaction is aborted"
     ],
     ["whose work ended its transaction", both(add("x"), (sql) => sql`ROLLBACK`), "rolled the transaction back"],
     ["that breaks a constraint at its end", add("x", "nothing"), "violates foreign key constraint"],

@@ -4,6 +4,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
 import * as SqlClient from "effect/sql/SqlClient"
 import * as Stream from "effect/Stream"
@@ -15,7 +16,6 @@ import * as Storage from "synod/storage/Storage"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
 import { clientOf, kinds, runScript } from "../../network/postgresClient.js"
-import * as OldRandom from "../../old/Random.js"
 import { inSoak } from "../../scale.js"
 import { quiet } from "../support.js"
 
@@ -87,8 +87,9 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
         })
         const context = yield* Layer.build(Layer.provide(layer, [Network.layerMemory(), Storage.layerMemory]))
         const { run } = Context.get(context, TwoPhaseCommit.TwoPhaseCommit)
-        const random = OldRandom.make(max)
-        const wanted = yield* Effect.replicateEffect(Effect.map(random.next, (number) => number < 0.7), 12)
+        const wanted = yield* Effect.replicateEffect(Effect.map(Random.next, (number) => number < 0.7), 12).pipe(
+          Random.withSeed(max)
+        )
         const outcomes = yield* Effect.forEach(wanted, (isWanted) =>
           run([
             TwoPhaseCommit.enlist(stock, [add]),
@@ -166,13 +167,13 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
         const { admin, state } = yield* fresh
         const participant = yield* participantOf(yield* clientOf(kind, server.port, { max: 1, username }))
         const allowed = settings.filter((one) => username === "synod" || !one.includes("AUTHORIZATION"))
-        const random = OldRandom.make(username)
+        const seeded = Effect.provideService(Random.Random, yield* Random.withSeed(Random.Random, username))
         let total = 0
         for (const [i, setting] of allowed.entries()) {
-          const other = allowed[yield* random.nextIntBetween(0, allowed.length)]!
+          const other = allowed[yield* seeded(Random.nextIntBetween(0, allowed.length - 1))]!
           yield* participant.prepare(txOf(i + 1), [other, "UPDATE public.stock SET total = total + 1", setting])
           expect(yield* admin`SELECT owner FROM pg_prepared_xacts`).toEqual([{ owner: username }])
-          const isCommitted = yield* random.nextBoolean
+          const isCommitted = yield* seeded(Random.nextBoolean)
           yield* isCommitted ? participant.commit(txOf(i + 1)) : participant.abort(txOf(i + 1))
           total += Number(isCommitted)
           expect(yield* state).toMatchObject({ total, prepared: 0 })

@@ -5,14 +5,14 @@ import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import * as Schedule from "effect/Schedule"
 import * as SqlClient from "effect/sql/SqlClient"
+import * as Statement from "effect/sql/Statement"
 import * as Stream from "effect/Stream"
 import * as Choice from "synod/core/Choice"
 import type { TxId } from "synod/services/commit/AtomicCommit"
 import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
-import { clientOf, commitUnseen, runScript, usesPg } from "../../network/postgresClient.js"
-import * as OldStatement from "../../old/sql/Statement.js"
+import { clientOf, commitUnseen, runScript } from "../../network/postgresClient.js"
 import { quiet } from "../support.js"
 import { ground, start as startNode } from "./support.js"
 
@@ -56,9 +56,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       /** Runs all statements, whichever fail. */
       const careless = (...texts: ReadonlyArray<string>) =>
         Effect.forEach(texts, (text) => Effect.ignore(sql.unsafe(text)))
-      /** Runs the statements in one query. The driver of Effect 4 needs a query for each. */
-      const together = (...texts: ReadonlyArray<string>) => usesPg ? careless(texts.join("; ")) : careless(...texts)
-      return { admin, careless, make, sql, take, together }
+      return { admin, careless, make, sql, take }
     })
   const voteOf = <A>(prepare: Effect.Effect<A, { readonly reason: string }>) =>
     Effect.catch(prepare, ({ reason }) => Effect.succeed(`no: ${reason}`))
@@ -137,14 +135,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
           yield* outer(Effect.andThen(begun.open, done.await))
           yield* Fiber.join(other)
         })
-      // Effect 4 runs inner transactions one after the other, so none can wait for another one
-      const overlapping = "forkChild" in Effect ? [] : [
-        [within(failing, sql.withTransaction(write)), "no, 0"],
-        [within((wait) => failing(Effect.andThen(write, wait)), sql.withTransaction(Effect.void)), "no, 0"],
-        [within((wait) => sql.withTransaction(Effect.andThen(write, wait)), failing(write)), "Prepared, 1"]
-      ]
       const cases = [
-        ...overlapping,
         [within(failing, write), "no, 0"],
         [within(failing, sql`SELECT 1`), "Prepared, 0"],
         [
@@ -216,7 +207,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
     "law: work cannot end its transaction with %s, and may mention it",
     (ending) =>
       Effect.gen(function*() {
-        const { careless, make, take, together } = yield* fresh()
+        const { careless, make, take } = yield* fresh()
         const participant = yield* make
         for (const [i, parts] of disguises(ending).entries()) {
           const disguise = [parts].flat()
@@ -225,7 +216,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
           const vote = yield* voteOf(participant.prepare(tx, work))
           expect([disguise, yield* take]).toEqual([disguise, 0])
           expect(vote).toContain("its work tried to end it")
-          expect(yield* voteOf(participant.prepare(tx, together(insert, ...disguise)))).toBe("Prepared")
+          expect(yield* voteOf(participant.prepare(tx, careless(insert, ...disguise)))).toBe("Prepared")
           yield* participant.commit(tx)
           expect(yield* take).toBe(1)
         }
@@ -243,7 +234,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
 
   it.live("law: the settings of work hold in its transaction, and end with it", () =>
     Effect.gen(function*() {
-      const { make, sql, together } = yield* fresh()
+      const { careless, make, sql } = yield* fresh()
       const participant = yield* make
       yield* sql`SET app.tenant = 'nobody'`
       const session = sql`SELECT session_user, current_user, current_setting('search_path') AS path,
@@ -260,7 +251,7 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
         ]
       ) {
         for (const answer of ["ReadOnly", undefined]) {
-          const work = Effect.map(Effect.andThen(together(...setting.split("; ")), session), (during) => {
+          const work = Effect.map(Effect.andThen(careless(...setting.split("; ")), session), (during) => {
             expect(during).not.toEqual(before)
             return answer
           })
@@ -271,17 +262,18 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       }
     }))
 
-  it.live("work may use another client of its database, and none of another database", () =>
+  it.live("work may use no other client, and keeps the transformer of its statements", () =>
     Effect.gen(function*() {
       const { admin, make, sql, take } = yield* fresh()
       const participant = yield* make
       const other = yield* clientOf("own", server.port, { database: "other" })
       expect(yield* voteOf(participant.prepare(tx, Effect.ignore(other.unsafe(insert))))).toContain("another database")
-      // a transaction of Effect 4 belongs to one client, so there the participant refuses every other one
-      if (!usesPg) expect(yield* voteOf(participant.prepare(tx, admin.unsafe(insert)))).toContain("another client")
+      // a transaction belongs to one client
+      expect(yield* voteOf(participant.prepare(tx, admin.unsafe(insert)))).toContain("another client")
       let seen = 0
-      yield* OldStatement.withTransformer(
-        participant.prepare(tx, (usesPg ? admin : sql).unsafe(insert)),
+      yield* Effect.provideService(
+        participant.prepare(tx, sql.unsafe(insert)),
+        Statement.CurrentTransformer,
         (statement) => Effect.sync(() => (seen++, statement))
       )
       expect([yield* take, seen]).toEqual([0, 1])

@@ -154,8 +154,8 @@ describe("an interrupted caller", () => {
       const { p, run } = yield* one
       const running = yield* Effect.forkChild(run({}, { after: 1_000 }))
       yield* going(Effect.sleep(100))
-      const exit = yield* going(Fiber.interrupt(running))
-      expect(Exit.hasInterrupts(exit)).toBe(true)
+      yield* going(Fiber.interrupt(running))
+      expect(Exit.hasInterrupts(yield* Fiber.await(running))).toBe(true)
       yield* going(Effect.sleep(100))
       expect(p.calls).toEqual(["prepare", "abort"])
     }))

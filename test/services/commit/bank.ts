@@ -5,12 +5,12 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as SqlClient from "effect/sql/SqlClient"
+import type { SqlError } from "effect/sql/SqlError"
 import * as Network from "synod/network/Network"
 import type { Participant } from "synod/services/commit/AtomicCommit"
 import * as PostgresParticipant from "synod/services/PostgresParticipant"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as Storage from "synod/storage/Storage"
-import type * as OldSqlError from "../../old/sql/SqlError.js"
 
 /** The databases, each with 100 in its account. */
 export const branches = ["east", "west"] as const
@@ -18,7 +18,7 @@ export const branches = ["east", "west"] as const
 export const connect = (
   port: number,
   database: string
-): Effect.Effect<SqlClient.SqlClient, OldSqlError.SqlError, Scope.Scope> =>
+): Effect.Effect<SqlClient.SqlClient, SqlError, Scope.Scope> =>
   Layer.build(PgClient.layer({ host: "127.0.0.1", port, database, username: "synod" })).pipe(
     Effect.map((context) => Context.get(context, SqlClient.SqlClient))
   )
