@@ -17,9 +17,10 @@ import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import type { SqlError } from "effect/sql/SqlError"
-import type * as Pg from "pg"
-import { sqlError } from "./client.js"
-import { type Budget, type Done, type Driver, type Pooled, pooled, type Session, type Sessions } from "./sessions.js"
+import { type Done, sqlError } from "./client.js"
+import type { Link } from "./Link.js"
+import type { Pool } from "./Pool.js"
+import { type Budget, type Driver, openPool, type Pooled, type Session, type Sessions } from "./sessions.js"
 
 export interface Demand {
   readonly connections: number
@@ -35,26 +36,24 @@ const hasOwnListener = ({ connections, listens }: Demand): boolean => listens &&
 const reservedOf = (demand: Demand): number => 1 + Number(demand.hasLog) + Number(hasOwnListener(demand))
 
 /** A reserved connection stays open, because the application may have taken the server's last one by its next use. */
-const reserved = { max: 1, idleTimeoutMillis: 0 }
+const reserved = { max: 1, idleMillis: Infinity }
 
 /** The connections open on demand, and close with the Scope. */
 export const budgetOf = (driver: Driver, demand: Demand): Effect.Effect<Budget, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const open = (...all: Parameters<typeof pooled>) =>
-      Effect.acquireRelease(Effect.sync(() => pooled(...all)), ({ close }) => Effect.sync(close))
     const size = demand.connections - reservedOf(demand)
     const abandoned = new Abandoned()
-    const common = yield* open(driver, undefined, { max: size }, abandoned.keep)
-    const log = yield* open(driver, common.sessions, reserved, abandoned.keep)
-    const beats = yield* open(driver, common.sessions, reserved, abandoned.forgetAll)
-    const listener = hasOwnListener(demand) ? yield* open(driver, undefined, reserved) : beats
+    const common = yield* openPool(driver, undefined, { max: size }, abandoned.keep)
+    const log = yield* openPool(driver, common.sessions, reserved, abandoned.keep)
+    const beats = yield* openPool(driver, common.sessions, reserved, abandoned.forgetAll)
+    const listener = hasOwnListener(demand) ? yield* openPool(driver, undefined, reserved) : beats
     for (const { pool } of [common, log]) abandoned.watch(pool)
 
     const heartbeats = ownOrCommon(beats, common)
     return {
       common,
       heartbeats,
-      views: (...all) => beats.pool.waitingCount === 0 ? heartbeats(...all) : common.sessions(...all),
+      views: (...all) => beats.pool.hasWaiters ? common.sessions(...all) : heartbeats(...all),
       log: ownOrCommon(log, common),
       listener,
       backup: Effect.as(admitting(size - 1), common.sessions)
@@ -63,8 +62,7 @@ export const budgetOf = (driver: Driver, demand: Demand): Effect.Effect<Budget, 
 
 /** While the own connection is in use, the caller gets whichever is free first. */
 const ownOrCommon = (own: Pooled, common: Pooled): Sessions => (onTaken, isWanted, onRefused) => {
-  const { idleCount, totalCount, waitingCount } = own.pool
-  if (totalCount === 0 || idleCount > waitingCount) return own.sessions(onTaken, isWanted, onRefused)
+  if (!own.pool.isExhausted) return own.sessions(onTaken, isWanted, onRefused)
 
   let isAnswered = false
   const answer: Done<Session> = (taken) => {
@@ -100,28 +98,28 @@ const mostAbandonedMillis = 30_000
  * connections that it had at that moment.
  */
 class Abandoned {
-  private readonly waiting = new Set<() => void>()
-  private trusted = new WeakSet<Pg.PoolClient>()
+  private readonly pools: Array<Pool> = []
+  private readonly waiting = new Set<Link>()
+  private readonly distrusted = new WeakSet<Link>()
 
-  watch(pool: Pg.Pool): void {
-    pool.on("connect", (client) => this.trusted.add(client))
+  watch(pool: Pool): void {
+    this.pools.push(pool)
   }
 
-  readonly keep = (client: Pg.PoolClient): void => {
-    const { stream } = client.connection
-    if (stream.destroyed || !this.trusted.has(client)) return client.release(true)
-    const free = (): void => {
+  readonly keep = (link: Link): void => {
+    if (!link.isOpen || this.distrusted.has(link)) return link.end()
+    const timer = setTimeout(() => link.end(), mostAbandonedMillis).unref()
+    this.waiting.add(link)
+    void link.ended.then(() => {
       clearTimeout(timer)
-      if (this.waiting.delete(free)) client.release(true)
-    }
-    const timer = setTimeout(free, mostAbandonedMillis).unref()
-    this.waiting.add(free)
-    stream.once("close", free).end()
+      this.waiting.delete(link)
+    })
+    link.socket.end()
   }
 
-  readonly forgetAll = (heartbeats: Pg.PoolClient): void => {
-    heartbeats.release(true)
-    this.trusted = new WeakSet()
-    for (const free of this.waiting) free()
+  readonly forgetAll = (heartbeats: Link): void => {
+    heartbeats.end()
+    for (const { links } of this.pools) for (const link of links.keys()) this.distrusted.add(link)
+    for (const link of this.waiting) link.end()
   }
 }

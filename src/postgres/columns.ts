@@ -17,8 +17,7 @@ export type Rows = ReadonlyArray<Row>
 
 /** Follows the description of a value that the client has changed. */
 export const parserAdvice = "the likely cause is a type parser or a transformation of the application, such as " +
-  "pg.types.setTypeParser or the option types of its PgClient. Remove it, or give Synod connections of its own " +
-  "with layerConnect"
+  "the option types of its PgClient. Remove it, or give Synod connections of its own with layerConnect"
 
 /** The message leaves out the value, which may be data of the application. */
 const unexpected = (row: Row, name: string, expected: string): Error => {

@@ -1,5 +1,5 @@
 /**
- * The client of a service that is given only the settings of a connection. Effect's clients drop some of them, so its
+ * The client of a service that is given only the settings of a connection. Effect's client drops some of them, so its
  * connections come from a `Driver`.
  *
  * @internal
@@ -7,15 +7,22 @@
 import * as PgClients from "@effect/sql-pg/PgClient"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import * as Reactivity from "effect/reactivity/Reactivity"
+import * as SqlClient from "effect/sql/SqlClient"
+import type { Connection } from "effect/sql/SqlConnection"
 import type { SqlError } from "effect/sql/SqlError"
 import { clampedMillis } from "../fibers/clamping.js"
 import { buildFresh } from "../fibers/Instances.js"
+import * as Microtask from "../fibers/Microtask.js"
 import { budgetOf, type Demand } from "./budget.js"
-import { clientOver } from "./client.js"
 import { checkTls, makeDriver, ownClients } from "./driver.js"
+import type { Link } from "./Link.js"
+import type { Login } from "./login.js"
+import type { Pool } from "./Pool.js"
 import { Runner } from "./runner.js"
-import { borrowed, poolOf } from "./sessions.js"
+import { borrowed, openPool } from "./sessions.js"
 import { standby } from "./sql.js"
 import { awaitDatabase, startMillisOf } from "./start.js"
 
@@ -29,22 +36,37 @@ export const layerClient = (
     PgClients.PgClient,
     Effect.gen(function*() {
       const config = { ...connection, connectTimeout: connection.connectTimeout ?? "5 seconds" }
-      const driver = "onAcquire" in config ? undefined : yield* makeDriver(config) // only Effect's client has this hook
-      if (driver === undefined) {
+      // only Effect's client has this hook
+      if ("onAcquire" in config) {
         yield* checkTls(config)
-        // the log and the network then each listen on a connection outside of the pool
-        const layer = PgClients.layer(demand ? { ...config, maxConnections: demand.connections - 2 } : config)
-        return Context.get(yield* awaitDatabase(buildFresh(layer), startMillis), PgClients.PgClient)
+        return Context.get(yield* awaitDatabase(buildFresh(PgClients.layer(config)), startMillis), PgClients.PgClient)
       }
+
+      const driver = yield* makeDriver(config)
       const budget = demand && (yield* budgetOf(driver, demand))
-      const { pool } = budget?.common ?? (yield* Effect.acquireRelease(
-        Effect.sync(() => poolOf(driver)),
-        ({ close }) => Effect.sync(close)
-      ))
-      const client = yield* clientOver(pool, PgClients)
+      const { pool } = budget?.common ?? (yield* openPool(driver, undefined))
+      const client = yield* clientOver(pool, driver.login)
       const runner = new Runner(borrowed(client), clampedMillis(config.connectTimeout))
       yield* awaitDatabase(runner.run(`SELECT ${standby}`), startMillis)
       ownClients.set(client, budget === undefined ? driver : { ...driver, budget })
       return client
     })
   )
+
+/** No application sees this client, so it has only what Synod calls: statements that return rows, and transactions. */
+const clientOver = (pool: Pool, { host, port }: Login): Effect.Effect<PgClients.PgClient & SqlClient.SqlClient> => {
+  const taken = Effect.acquireRelease(
+    Microtask.callback<Link, SqlError>((resume) => pool.take((result) => resume(Effect.fromResult(result)))),
+    (link, exit) => Effect.sync(() => Exit.hasInterrupts(exit) ? link.end() : pool.release(link))
+  )
+  const acquirer = Effect.map(taken, (link) => {
+    const run: Connection["execute"] = (text, values) => link.run(text, values)
+    return { execute: run, executeUnprepared: run } as Connection
+  })
+  return SqlClient.make({ acquirer, compiler: PgClients.makeCompiler(), driver: "pg", spanAttributes: [] }).pipe(
+    Effect.map((client) =>
+      Object.assign(client, { config: { host, port } }) as PgClients.PgClient & SqlClient.SqlClient
+    ),
+    Effect.provide(Reactivity.layer)
+  )
+}

@@ -9,19 +9,19 @@ import * as Redacted from "effect/Redacted"
 import * as Result from "effect/Result"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
-import { connect } from "node:net"
 import { createSecureContext } from "node:tls"
-import * as Microtask from "../fibers/Microtask.js"
 import * as ObservedLog from "../fibers/ObservedLog.js"
-import { hasAddress, loginOf, sqlError, tlsReadingOf } from "./client.js"
+import { sqlError } from "./client.js"
 import { onlyRow, reading, type Row, text } from "./columns.js"
-import { makeLogin, settingsOf, withoutTls } from "./login.js"
+import { openLink } from "./Link.js"
+import { type Login, makeLogin, settingsOf, withoutTls } from "./login.js"
 import { Runner } from "./runner.js"
 import type { Driver } from "./sessions.js"
-import { borrowed, withClient } from "./sessions.js"
+import { borrowed } from "./sessions.js"
+import { offersTls, openPlain } from "./socket.js"
 import { mistake, reasonOf, standby } from "./sql.js"
 import { awaitDatabase, startMillisOf } from "./start.js"
-import { ignoredBy, type Tls, tlsOf } from "./tls.js"
+import { ignoredByClient } from "./tls.js"
 
 /** What must be equal for two connections, so that one can do the work of the other. */
 const identity =
@@ -45,13 +45,12 @@ const checking = <A>(check: () => A): Effect.Effect<A, SqlError> =>
 /** Fails if Effect's client has less protection than this configuration says. */
 export const checkTls = (config: PgClient.PgPoolConfig): Effect.Effect<void, SqlError> =>
   checking(() => {
-    const settings = settingsOf(config)
-    const ignored = ignoredBy(tlsReadingOf(config, settings.parameters), settings)
+    const ignored = ignoredByClient(settingsOf(config))
     if (ignored === undefined) return
-    const remedy = /channel_?binding/i.test(ignored)
-      ? "replace it with sslmode=verify-full"
-      : "give all settings of TLS in the option ssl, and none in the URL"
-    throw mistake(`the PgClient does not honour ${ignored}; ${remedy}, or use layerConnect for a store or a log`)
+    throw mistake(
+      `the PgClient does not honour ${ignored}; give all settings of TLS in the option ssl, and none in the URL, ` +
+        "or use layerConnect for a store or a log"
+    )
   })
 
 /** The same for the client of an application. It precedes the first statement. */
@@ -60,71 +59,37 @@ export const checkClient = (sql: SqlClient): Effect.Effect<void, SqlError> => {
   return config === undefined ? Effect.void : checkTls(config)
 }
 
-/** Bundlers accept a missing package inside `try`. */
-const loadPg = async () => {
-  try {
-    return await import("pg")
-  } catch {
-    return undefined
-  }
-}
-
-/** What the settings say about TLS. It logs those that contradict each other. */
-const readTls = (config: PgClient.PgPoolConfig): Effect.Effect<Tls, SqlError> =>
-  Effect.gen(function*() {
-    const tls = yield* checking(() => tlsOf(settingsOf(config)))
-    if (tls.warning !== undefined) yield* ObservedLog.warning(`PostgreSQL: ${tls.warning}`)
-    return tls
+/** Logs the settings of TLS that contradict each other. */
+const loginOf = (config: PgClient.PgPoolConfig): Effect.Effect<Login, SqlError> =>
+  Effect.tap(checking(() => makeLogin(config)), (login) => {
+    const { warning } = login.tls()
+    return warning === undefined ? Effect.void : ObservedLog.warning(`PostgreSQL: ${warning}`)
   })
 
-/** Moves all settings of TLS into the option `ssl`, the only place where Effect's clients honour them. */
+/** Moves all settings of TLS into the option `ssl`, the only place where Effect's client honours them. */
 export const withTlsInOption = (config: PgClient.PgPoolConfig): Effect.Effect<PgClient.PgPoolConfig, SqlError> =>
   Effect.gen(function*() {
-    const pg = yield* Effect.promise(loadPg)
-    const { binding, isOptional, ssl } = yield* readTls(config)
-    const [bare, login] = yield* checking(() => {
-      if (binding === "require") {
-        throw mistake("a PgClient does not honour channel_binding=require; remove it, and use sslmode=verify-full")
-      }
-      // the client of Effect 4 would throw for a malformed key or list in a listener of its socket, which ends the process
-      if (ssl) createSecureContext(ssl)
-      const bare = { ...config, url: config.url && Redacted.make(withoutTls(Redacted.value(config.url))) }
-      return [bare, pg ? new pg.Client(loginOf(bare)) : loginOf(bare)] as const
-    })
-    const { host = "localhost", port = 5432 } = login
-    if (ssl) ssl.host ??= host // without it, Node.js checks the name "localhost" for an IP address
+    const login = yield* loginOf(config)
+    const { isOptional, ssl } = login.tls()
+    const bare = { ...config, url: config.url && Redacted.make(withoutTls(Redacted.value(config.url))) }
+    if (ssl) {
+      // the client would throw for a malformed key or list in a listener of its socket, which ends the process
+      yield* checking(() => createSecureContext(ssl))
+      ssl.host ??= login.host // without it, Node.js checks the name "localhost" for an IP address
+    }
     if (!isOptional) return { ...bare, ssl }
 
-    const isTcp = loginOf(bare).stream === undefined && !host.startsWith("/")
-    return { ...bare, ssl: isTcp && (yield* awaitDatabase(offersTls(host, port), startMillisOf())) && ssl }
-  })
-
-/** The message SSLRequest of PostgreSQL's protocol. */
-const sslRequest = Uint8Array.of(0, 0, 0, 8, 4, 210, 22, 47)
-
-/** Asks a server whether it has TLS. Effect's clients cannot both accept any certificate and do without one. */
-const offersTls = (host: string, port: number): Effect.Effect<boolean, SqlError> =>
-  Microtask.callback((resume) => {
-    const socket = connect({ host, port, timeout: probeMillis })
-    const fail = (cause: Error) => resume(Effect.fail(sqlError(cause.message, cause)))
-    socket.on("error", fail)
-    socket.on("close", () => fail(Object.assign(new Error("the server has not answered"), { code: "ECONNRESET" })))
-    socket.on("timeout", () => socket.destroy())
-    socket.once("data", (answer) => {
-      resume(Effect.succeed(answer.toString() !== "N"))
-      socket.destroy()
+    // the client cannot both accept any certificate and do without one, so the server is asked once
+    const question = Effect.timeoutOrElse(Effect.scoped(Effect.flatMap(openPlain(login), offersTls)), {
+      duration: probeMillis,
+      orElse: () => Effect.fail(sqlError("no answer in time"))
     })
-    socket.write(sslRequest)
-    return Effect.sync(() => socket.destroy())
+    return { ...bare, ssl: login.isTcp && (yield* awaitDatabase(question, startMillisOf())) && ssl }
   })
 
-/** Returns undefined without the package `pg`. Fails if a setting cannot be honoured. */
-export const makeDriver = (config: PgClient.PgPoolConfig): Effect.Effect<Driver | undefined, SqlError> =>
-  Effect.gen(function*() {
-    const pg = yield* Effect.promise(loadPg)
-    yield* readTls(config)
-    return pg && { pg, config, login: yield* checking(() => makeLogin(pg, config)) }
-  })
+/** Fails if a setting cannot be honoured. */
+export const makeDriver = (config: PgClient.PgPoolConfig): Effect.Effect<Driver, SqlError> =>
+  Effect.map(loginOf(config), (login) => ({ config, login }))
 
 /** Returns the driver for a client, or the reason why it has none. Fails if the client itself does not work. */
 export const driverOf = (sql: SqlClient): Effect.Effect<Result.Result<Driver, string>, SqlError> =>
@@ -134,19 +99,19 @@ export const driverOf = (sql: SqlClient): Effect.Effect<Result.Result<Driver, st
     if (own !== undefined) return yield* Effect.as(probe, Result.succeed(own))
     if (config === undefined) return Result.fail("the client is not a PgClient")
     yield* checkTls(config)
-    if (!hasAddress(config)) return Result.fail("the configuration of the client has no host")
     const driver = yield* makeDriver(config)
-    if (driver === undefined) return Result.fail("the package pg cannot be imported")
     for (let attempt = 1;; attempt++) {
       const expected = yield* probe
-      const found = yield* withClient(driver, async (client) => identityIn((await client.query<Row>(identity)).rows))
+      const found = yield* Effect.flatMap(openLink(driver.login), (link) => reading(link.run(identity), identityIn))
         .pipe(
+          Effect.scoped,
+          Effect.catchDefect(Effect.fail), // as of a password that an Effect computes
           Effect.timeoutOrElse({ duration: probeMillis, orElse: () => Effect.fail(new Error("timeout expired")) }),
           Effect.result
         )
       if (Result.isSuccess(found) && found.success === expected) return Result.succeed(driver)
       const reason = Result.isFailure(found) ? reasonOf(found.failure) : "they reach another server, user or setting"
-      if (attempt === probeAttempts || reason.includes("timeout")) return Result.fail(reason)
+      if (attempt === probeAttempts || /time(d )?out/.test(reason)) return Result.fail(reason)
     }
   })
 

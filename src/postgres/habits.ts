@@ -20,10 +20,7 @@ const expectSample = (type: string, isIntact: boolean): void => {
 
 const sampleText = " Sample_of text "
 
-/**
- * A parser may also return a wrong value of the right type, which only a known value shows. Each query has a parameter,
- * because `pg.defaults.binary` affects only such queries. It garbles integers, which a start reads without parameters.
- */
+/** A parser may also return a wrong value of the right type, which only a known value shows. */
 const samples = `SELECT $1::text AS sample_text, true AS sample_true, false AS sample_false, 1000200 AS sample_int`
 
 const readSamples = (row: Row): void => {

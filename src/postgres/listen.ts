@@ -1,22 +1,21 @@
 /**
  * Receives the notifications of a PostgreSQL channel on a connection of its own. The channels of a node share one.
  *
- * Effect's client is only the substitute for a driver. In Effect 3 it has no error handler while its connection opens,
- * so an error at that moment ends the process. It also does not report a lost connection.
- *
  * @internal
  */
 import type { PgClient } from "@effect/sql-pg/PgClient"
 import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
 import * as Result from "effect/Result"
+import type * as Scope from "effect/Scope"
 import type { SqlError } from "effect/sql/SqlError"
-import type * as Pg from "pg"
 import * as Microtask from "../fibers/Microtask.js"
-import { listen, sqlError } from "./client.js"
+import { sqlError } from "./client.js"
 import { ownClients } from "./driver.js"
+import { type Link, openLink } from "./Link.js"
+import type { Pool } from "./Pool.js"
 import type { Runner } from "./runner.js"
-import type { Driver, Pooled } from "./sessions.js"
-import { isRefusedLogin, withClient } from "./sessions.js"
+import { type Driver, isRefusedLogin } from "./sessions.js"
 import { identifier } from "./sql.js"
 
 /** Calls `hear` with each payload. Fails if it cannot begin to listen, and succeeds when the connection is lost. */
@@ -28,84 +27,81 @@ export const notification = "SELECT pg_notify($1, $2) FROM set_config('synchrono
 /** With a `prober`, it subscribes only after a notification of that runner has arrived. */
 export const listenerOf =
   (client: PgClient, driver: Driver | undefined, prober?: Runner): Listen => (channel, hear) => {
-    const substitute = Effect.suspend(() => {
-      let isWanted = true
-      return listen(client, channel, (payload) => isWanted && hear(payload)).pipe(
-        Effect.catchDefect((cause) => Effect.fail(sqlError("Failed to listen", cause))),
-        Microtask.disconnect, // its end waits for the server
-        Effect.ensuring(Effect.sync(() => isWanted = false))
-      )
-    })
-    if (driver === undefined) return substitute
-    const subscribe = async (line: Line, lost: Promise<unknown>): Promise<void> => {
-      if (prober !== undefined) await Promise.race([probe(line, prober, `${channel} probe`), lost])
-      line.on(channel, hear)
-      await line.query(`LISTEN ${identifier(channel)}`)
-      await lost
-    }
-    if (driver.budget !== undefined) return withShared(driver.budget.listener, subscribe)
-    return withClient(
-      driver,
-      (connection, lost) =>
-        subscribe({ query: (text) => connection.query(text), on: (...all) => onChannel(connection, ...all) }, lost)
-    ).pipe(Effect.catchIf((error) => isRefusedLogin(error) && !ownClients.has(client), () => substitute))
+    const substitute = withClientSettings(client, channel, hear)
+    if (driver === undefined) return Effect.catchDefect(substitute, failed)
+    const subscribe = (line: Line) =>
+      Effect.gen(function*() {
+        if (prober !== undefined) yield* probe(line, prober, `${channel} probe`)
+        yield* hearing(line.link, channel, hear)
+        yield* line.run(`LISTEN ${identifier(channel)}`)
+        return yield* Effect.never
+      }).pipe(Effect.raceFirst(Effect.promise(() => line.link.ended)))
+    const line = driver.budget === undefined
+      ? Effect.map(openLink(driver.login), (link): Line => ({ link, run: (text) => link.run(text) }))
+      : sharedLine(driver.budget.listener.pool)
+    return Effect.scoped(Effect.flatMap(line, subscribe)).pipe(
+      Effect.catchIf((error) => isRefusedLogin(error) && !ownClients.has(client), () => substitute),
+      Effect.catchDefect(failed)
+    )
   }
+
+/** An Effect that computes a password can only die. */
+const failed = (cause: unknown) => Effect.fail(sqlError("Failed to listen", cause))
+
+/** Listens as the client would. `client.listen` would keep a connection of its pool, which may be the only one. */
+const withClientSettings = (client: PgClient, ...[channel, hear]: Parameters<Listen>): ReturnType<Listen> =>
+  Effect.gen(function*() {
+    const { make } = yield* Effect.promise(() => import("@effect/sql-pg/PgConnection"))
+    const queue = yield* (yield* make(client.config)).listen(channel)
+    // the queue fails when the connection is lost
+    yield* Effect.ignore(Effect.forever(Effect.map(Queue.take(queue), ({ payload }) => hear(payload))))
+  }).pipe(
+    Effect.scoped,
+    Microtask.disconnect // its end waits for the server
+  )
 
 /** A connection, as one subscriber sees it. */
 interface Line {
-  readonly query: (text: string) => Promise<unknown>
-  readonly on: (channel: string, hear: (payload: string) => void) => void
+  readonly link: Link
+  readonly run: (text: string) => Effect.Effect<unknown, SqlError>
 }
 
-/** Returns a function that stops the calls. */
-const onChannel = (connection: Pg.ClientBase, channel: string, hear: (payload: string) => void): () => void => {
-  const listener = (notice: Pg.Notification): void => {
-    if (notice.channel === channel) hear(notice.payload ?? "")
-  }
-  connection.on("notification", listener)
-  return () => connection.off("notification", listener)
-}
+const hearing = (link: Link, channel: string, hear: (payload: string) => void) =>
+  Effect.acquireRelease(Effect.sync(() => link.on(channel, hear)), (stop) => Effect.sync(stop))
 
 /** The number of subscribers of each shared connection. */
-const subscribers = new WeakMap<Pg.PoolClient, number>()
+const subscribers = new WeakMap<Link, number>()
 
 /**
- * Subscribes on the only connection of a pool, which stays free for statements in between. The last subscriber ends it,
- * because it may have left for lack of notifications.
+ * The only connection of a pool, which stays free for statements in between. The last subscriber ends it, because it
+ * may have left for lack of notifications.
  */
-const withShared = (
-  { pool }: Pooled,
-  use: (line: Line, lost: Promise<unknown>) => Promise<void>
-): Effect.Effect<void, SqlError> =>
-  Effect.suspend(() => {
-    const undo: Array<() => void> = []
-    let hasLeft = false
-    const join = async (): Promise<void> => {
-      const client = await pool.connect()
-      client.release()
-      if (hasLeft) return
-      subscribers.set(client, (subscribers.get(client) ?? 0) + 1)
-      undo.push(() => {
-        subscribers.set(client, subscribers.get(client)! - 1)
-        if (subscribers.get(client) === 0) client.connection.stream.destroy()
-      })
-      const lost = new Promise<void>((resolve) => {
-        client.once("end", resolve)
-        undo.push(() => client.off("end", resolve))
-      })
-      const line: Line = {
-        query: async (text) => hasLeft || await pool.query(text),
-        on: (...all) => hasLeft || undo.push(onChannel(client, ...all))
-      }
-      await Promise.race([use(line, lost), lost])
-    }
-    return Effect.ensuring(
-      Effect.tryPromise({ try: join, catch: (cause) => sqlError("Failed to use a connection", cause) }),
-      Effect.sync(() => {
-        hasLeft = true
-        for (const step of undo) step()
+const sharedLine = (pool: Pool): Effect.Effect<Line, SqlError, Scope.Scope> =>
+  Effect.gen(function*() {
+    const link = yield* Microtask.callback<Link, SqlError>((resume) =>
+      pool.take((taken) => {
+        if (Result.isSuccess(taken)) pool.release(taken.success)
+        resume(Effect.fromResult(taken))
       })
     )
+    const count = (change: number) =>
+      Effect.sync(() => {
+        subscribers.set(link, (subscribers.get(link) ?? 0) + change)
+        if (subscribers.get(link) === 0) link.end()
+      })
+    yield* Effect.acquireRelease(count(1), () => count(-1))
+
+    const run: Line["run"] = (text) =>
+      Microtask.callback((resume) =>
+        pool.take((taken) => {
+          if (Result.isFailure(taken)) return resume(Effect.fail(taken.failure))
+          taken.success.query({ text }, [], (result) => {
+            pool.release(taken.success)
+            resume(Effect.fromResult(result))
+          })
+        })
+      )
+    return { link, run }
   })
 
 /**
@@ -113,13 +109,12 @@ const withShared = (
  * transactions. There a LISTEN stays with a connection of the pool, which no UNLISTEN is sure to reach, and the proxy warns of
  * each notification. So the first LISTEN is for a channel without other traffic.
  */
-const probe = async (line: Line, prober: Runner, channel: string): Promise<void> => {
-  await line.query(`LISTEN ${identifier(channel)}`)
-  await new Promise((resolve, reject) => {
-    line.on(channel, resolve)
-    prober.attempt(notification, [channel, ""], (sent) => {
-      if (Result.isFailure(sent)) reject(sent.failure)
-    })
-  })
-  await line.query(`UNLISTEN ${identifier(channel)}`)
-}
+const probe = (line: Line, prober: Runner, channel: string): Effect.Effect<void, SqlError> =>
+  Effect.scoped(Effect.gen(function*() {
+    yield* line.run(`LISTEN ${identifier(channel)}`)
+    const heard = Promise.withResolvers<unknown>()
+    yield* hearing(line.link, channel, heard.resolve)
+    yield* prober.run(notification, channel, "")
+    yield* Effect.promise(() => heard.promise)
+    yield* line.run(`UNLISTEN ${identifier(channel)}`)
+  }))

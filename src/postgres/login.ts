@@ -1,19 +1,35 @@
 /**
- * Logs in with the package `pg`, as the settings of a connection say. `tls.ts` gives them their meaning.
+ * Reads the settings of a connection: where it leads, and who logs in. `tls.ts` gives those of TLS their meaning.
  *
  * @internal
  */
 import type * as PgClient from "@effect/sql-pg/PgClient"
+import type * as PgConnection from "@effect/sql-pg/PgConnection"
 import * as Redacted from "effect/Redacted"
 import * as Result from "effect/Result"
-import type * as Pg from "pg"
-import { loginOf } from "./client.js"
-import { parsers } from "./parsers.js"
+import * as Net from "node:net"
+import type { Duplex } from "node:stream"
+import { clampedMillis } from "../fibers/clamping.js"
 import { mistake } from "./sql.js"
-import type { Settings } from "./tls.js"
+import type { Settings, Tls } from "./tls.js"
 import { isAboutTls, tlsOf } from "./tls.js"
 
-/** `pg` accepts texts that `URL` does not. */
+/** All that is needed to open a connection. */
+export interface Login {
+  readonly host: string
+  readonly port: number
+  readonly isTcp: boolean
+  readonly connect: () => Duplex
+  /** Reads the certificates again. */
+  readonly tls: () => Tls
+  readonly connectMillis: number
+  /** What `PgConnection` needs once the socket is open. */
+  readonly config: PgConnection.Config
+  /** Whether a proxy gives each transaction another connection to the server, where nothing is prepared. */
+  isForgetful: boolean
+}
+
+/** `URL` refuses some texts that libpq accepts. */
 const query = /(?<=\?)[^#]*/
 
 const tlsParametersOf = (text: string) => [...new URLSearchParams(text)].filter(([name]) => isAboutTls(name))
@@ -43,81 +59,66 @@ export const settingsOf = ({ ssl, url }: PgClient.PgPoolConfig): Settings => {
   }
 }
 
-/** Removes the settings of TLS from a URL. In `pg`, any of them would replace the whole option `ssl`. */
+/** Removes the settings of TLS from a URL. Effect's client refuses some of their values. */
 export const withoutTls = (url: string): string =>
   url.replace(query, (text) => text.split("&").filter((pair) => tlsParametersOf(pair).length === 0).join("&"))
 
-/** The options of a pool, or of its `Client`. */
-export type Login = Pg.ClientConfig & { readonly Client: new(options?: Pg.ClientConfig) => Pg.Client }
+/** The server's own limit for a message. Effect's is 16 MiB, which a row may exceed. */
+const maxMessageSize = 2 ** 30
 
-/** Throws if a setting cannot be honoured. */
-export const makeLogin = (pg: Pick<typeof Pg, "Client">, config: PgClient.PgPoolConfig): Login => {
-  const [settings, login] = [settingsOf(config), loginOf(config)]
+/** As in Effect's client, a field has priority over the URL. Throws if a setting cannot be honoured. */
+export const makeLogin = (config: PgClient.PgPoolConfig): Login => {
+  const settings = settingsOf(config)
   let tls = tlsOf(settings)
+  const url = partsOf(config.url)
+  const host = config.host ?? url["host"] ?? "localhost"
+  const port = config.port ?? Number(url["port"] ?? 5432)
+  const path = config.path ?? (host.startsWith("/") ? `${host}/.s.PGSQL.${port}` : undefined)
+  const probing = config.keepAlive && { keepAlive: true, keepAliveInitialDelay: clampedMillis(config.keepAlive) }
+  const password = url["password"] ?? process.env["PGPASSWORD"]
+  const { startupParameters } = config
   return {
-    ...login,
-    connectionString: login.connectionString && withoutTls(login.connectionString),
-    Client: class extends pg.Client {
-      constructor(options?: Pg.ClientConfig) {
-        // certificates are renewed, and a file may be missing for that moment
-        tls = Result.getOrElse(Result.try(() => tlsOf(settings)), () => tls)
-        super({
-          ...options,
-          password: login.password, // a pool makes it non-enumerable
-          types: parsers,
-          ssl: tls.ssl,
-          sslnegotiation: tls.isDirect ? "direct" : "postgres",
-          enableChannelBinding: tls.binding !== "disable"
-        })
-        Object.assign(this, { binary: false }) // no option overrides `pg.defaults.binary`
-        if (tls.ssl) tls.ssl.host ??= this.host // without it, Node.js checks the name "localhost" for an IP address
-        if (tls.isOptional) allowPlain(this.connection)
-        if (tls.binding === "require") requireBinding(this.connection)
-      }
-    }
+    host,
+    port,
+    isTcp: config.stream === undefined && path === undefined,
+    connect: config.stream ??
+      (() => path === undefined ? Net.connect({ host, port, noDelay: true, ...probing }) : Net.connect({ path })),
+    // certificates are renewed, and a file may be missing for that moment
+    tls: () => tls = Result.getOrElse(Result.try(() => tlsOf(settings)), () => tls),
+    connectMillis: clampedMillis(config.connectTimeout ?? Number(url["connect_timeout"] ?? 5) * 1_000) || Infinity,
+    config: {
+      username: config.username ?? url["user"],
+      password: config.password ?? (password === undefined ? undefined : Redacted.make(password)),
+      database: config.database ?? url["dbname"],
+      applicationName: config.applicationName ?? startupParameters?.["application_name"] ?? url["application_name"],
+      startupOptions: config.startupOptions ?? url["options"] ?? process.env["PGOPTIONS"],
+      startupParameters,
+      prepare: config.prepare,
+      maxMessageSize
+    },
+    isForgetful: false
   }
 }
 
-/** The methods of a connection that the types of `pg` lack. */
-interface Connecting {
-  connect(port: number | string, host?: string): void
-  attachListeners(stream: Pg.Connection["stream"]): void
-}
-
-/** `pg` gives up when the server declines TLS. This takes that answer in its place, and lets the login begin. */
-const allowPlain = (given: Pg.Connection): void => {
-  const connection = given as Pg.Connection & Connecting
-  const connect = connection.connect.bind(connection)
-  connection.connect = (port: number | string, host?: string) => {
-    connect(port, host)
-    const { stream } = connection
-    const onAnswer = stream.listeners("data").at(-1) as (answer: Buffer) => void // `connect` has just added it
-    stream.off("data", onAnswer).once("data", (answer: Buffer) => {
-      if (answer.toString() !== "N") return onAnswer(answer)
-      connection.attachListeners(stream)
-      connection.emit("sslconnect")
-    })
+/** The parts of a URL, by the names of libpq. */
+const partsOf = (secret: Redacted.Redacted | undefined): Partial<Record<string, string>> => {
+  if (secret === undefined) return {}
+  const text = Redacted.value(secret)
+  // `URL` refuses a user without a host, which is usual with a socket
+  const hasHost = URL.canParse(text)
+  const { hostname, password, pathname, port, protocol, searchParams, username } = new URL(
+    hasHost ? text : text.replace("@/", "@socket/")
+  )
+  if (!/^postgres(ql)?:$/.test(protocol)) throw new Error("the URL must begin with postgres://")
+  const parts = {
+    host: !hasHost ? "" : hostname.replace(/^\[(.*)\]$/, "$1"),
+    port,
+    user: username,
+    password,
+    dbname: pathname.slice(1)
   }
-}
-
-/** `pg` binds the channel only if the server offers it. Any other login ends here, before a password is sent. */
-const requireBinding = (connection: Pg.Connection): void => {
-  const emit = connection.emit.bind(connection)
-  let phase: "open" | "proved" | "failed" = "open"
-  connection.emit = (event: string, message?: { readonly mechanisms?: ReadonlyArray<string> }) => {
-    if (event === "error") phase = "failed" // as for a wrong proof
-    if (event === "authenticationSASLFinal" && phase === "open") phase = "proved"
-    const isRefused = event === "readyForQuery"
-      ? phase !== "proved"
-      : event.endsWith("Password") || message?.mechanisms?.includes("SCRAM-SHA-256-PLUS") === false
-    if (isRefused) {
-      phase = "failed"
-      connection.stream.destroy(mistake(
-        "channel_binding=require, but the server offers a login without it; it needs scram-sha-256 in pg_hba.conf"
-      ))
-      return true
-    }
-    if (event === "readyForQuery") connection.emit = emit
-    return emit(event, message)
-  }
+  return Object.fromEntries([
+    ...Object.entries(parts).flatMap(([name, value]) => value === "" ? [] : [[name, decodeURIComponent(value)]]),
+    ...searchParams
+  ])
 }

@@ -10,12 +10,12 @@
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import type { SqlError } from "effect/sql/SqlError"
-import { createHash } from "node:crypto"
 import * as Microtask from "../fibers/Microtask.js"
 import { type Backlog, pollMillis } from "./backlog.js"
-import { sqlError } from "./client.js"
+import { type Done, type Query, sqlError } from "./client.js"
 import { boolean, checked, type Rows } from "./columns.js"
-import type { Done, Query, Session, Sessions } from "./sessions.js"
+import { unsent } from "./Link.js"
+import type { Session, Sessions } from "./sessions.js"
 import { together } from "./sessions.js"
 import { codeOf, hiddenRows, mistake, readCommitted, readOnly, reasonOf } from "./sql.js"
 
@@ -24,12 +24,9 @@ export type Statement = Query | string | ReadonlyArray<string>
 
 /**
  * A statement that each connection prepares once, because planning it takes the server two to four times as long as
- * executing it. Its name depends on its text, so that no other program can mean another statement by it.
+ * executing it.
  */
-export const prepared = (text: string): Query => ({
-  name: `synod_${createHash("sha256").update(text).digest("hex").slice(0, 16)}`,
-  text
-})
+export const prepared = (text: string): Query => ({ text, isPrepared: true })
 
 const noAnswer = "no answer in time"
 
@@ -38,12 +35,6 @@ const longestTimer = 2 ** 31 - 1
 
 /** The server undid the transaction because of another one. */
 const isConflict = (error: SqlError): boolean => ["40001", "40P01"].includes(codeOf(error) ?? "")
-
-/** The prepared statement is not there, or is there already. The server has not executed it. */
-const isForgotten = (error: SqlError): boolean => ["26000", "42P05"].includes(codeOf(error) ?? "")
-
-/** The connection broke while nobody used it, so the client has not sent the statement. */
-const isUnsent = (error: SqlError): boolean => reasonOf(error).includes("is not queryable")
 
 /** An answer of a standby counts as the error that a write has there. */
 const expectComplete = (rows: Rows): Rows => {
@@ -60,8 +51,6 @@ const textOf = (statement: Statement): string =>
   typeof statement === "string" ? statement : "text" in statement ? statement.text : statement[0]!
 
 export class Runner {
-  /** Whether a proxy gives each transaction another connection to the server, where nothing is prepared. */
-  private isForgetful = false
   /**
    * Whether the default isolation level is above READ COMMITTED. A statement that has waited for a row fails there, and
    * may do so each time.
@@ -149,12 +138,11 @@ export class Runner {
     const query = typeof statement === "string" ? { text: statement } : statement
     // a procedure sets its own level, and cannot commit as one of several statements
     if (this.isStrict && !query.text.startsWith("CALL ")) return this.queryOf([query.text], values)
-    return [this.isForgetful ? { text: query.text } : query, values]
+    return [query, values]
   }
 
   private isRepeatable(error: SqlError): boolean {
-    this.isForgetful ||= isForgotten(error)
     this.isStrict ||= codeOf(error) === "40001"
-    return isForgotten(error) || isConflict(error) || isUnsent(error)
+    return isConflict(error) || reasonOf(error) === unsent
   }
 }

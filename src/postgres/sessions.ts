@@ -1,42 +1,30 @@
 /**
  * Connections to the database of an application's client.
  *
- * A `Driver` opens connections of its own with the package `pg`, from the public configuration of a `PgClient`. They
- * never wait for the pool of the application, whose users may wait for us, and they can be ended when the server does
- * not answer. The configuration does not always lead to the same database: that of `PgClient.layerFromPool` lacks a
- * password that a function computes, for example. Then connections are borrowed from the pool of the application.
+ * A `Driver` opens connections of its own, from the public configuration of a `PgClient`. They never wait for the pool of
+ * the application, whose users may wait for us, and they can be ended when the server does not answer. The configuration
+ * does not always lead to the same session: the hook `onAcquire` may set a role, for example. Then connections are
+ * borrowed from the pool of the application.
  *
  * @internal
  */
 import type * as PgClient from "@effect/sql-pg/PgClient"
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Result from "effect/Result"
 import * as Scope from "effect/Scope"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { Connection } from "effect/sql/SqlConnection"
-import { SqlError } from "effect/sql/SqlError"
-import { Socket } from "node:net"
-import type { Duplex } from "node:stream"
-import type * as Pg from "pg"
-import { clampedMillis, clampedSeconds } from "../fibers/clamping.js"
+import type { SqlError } from "effect/sql/SqlError"
+import { clampedMillis } from "../fibers/clamping.js"
 import * as Microtask from "../fibers/Microtask.js"
-import { execute, executeAll, executeAtomically, sqlError } from "./client.js"
-import { checked, type Row, type Rows } from "./columns.js"
+import { atomically, callback, type Done, execute, executeAll, type Query, sqlError } from "./client.js"
+import { checked, type Rows } from "./columns.js"
 import { dataSamples } from "./habits.js"
+import type { Link } from "./Link.js"
 import type { Login } from "./login.js"
-import { codeOf } from "./sql.js"
-
-export type Done<A> = (result: Result.Result<A, SqlError>) => void
-
-/** A connection prepares a statement with a name once. */
-export interface Query {
-  readonly name?: string
-  readonly text: string
-  /** The statements in the text, if it has several. They are one transaction, and have no parameters. */
-  readonly statements?: ReadonlyArray<string>
-}
+import { type Limits, notAcquired, Pool } from "./Pool.js"
+import { codeOf, reasonOf } from "./sql.js"
 
 export const together = (statements: ReadonlyArray<string>): Query => ({ text: statements.join(";\n"), statements })
 
@@ -69,54 +57,11 @@ export interface Budget {
 
 /** Opens connections with the address and the login of a `PgClient`. */
 export interface Driver {
-  readonly pg: Pick<typeof Pg, "Pool">
   readonly login: Login
   readonly config: PgClient.PgPoolConfig
   /** The connections of a node. Its services open no others. */
   readonly budget?: Budget
 }
-
-/** The options of `pg`, and a function that closes all sockets that were opened with them. */
-const optionsOf = (login: Login) => {
-  const sockets = new Set<Duplex>()
-  const options: Login = {
-    ...login,
-    stream: () => {
-      const socket = login.stream?.() ?? new Socket()
-      sockets.add(socket)
-      return socket.once("close", () => sockets.delete(socket))
-    }
-  }
-  // the server may not answer the farewell, so the sockets do not wait for it
-  return { options, close: () => void setImmediate(() => sockets.forEach((socket) => socket.destroy())) }
-}
-
-const ignore = (): void => {}
-
-/** Uses a new connection outside of any pool. `lost` resolves when the connection breaks. */
-export const withClient = <A>(
-  { login }: Driver,
-  use: (client: Pg.Client, lost: Promise<unknown>) => Promise<A>
-): Effect.Effect<A, SqlError> =>
-  Effect.suspend(() => {
-    const { close, options } = optionsOf(login)
-    let client: Pg.Client | undefined
-    return Effect.tryPromise({
-      try: async () => {
-        const opened = client = new login.Client(options)
-        const lost = new Promise((resolve) => opened.on("error", resolve))
-        await opened.connect()
-        return use(opened, lost)
-      },
-      catch: (cause) => sqlError("Failed to use a connection", cause)
-    }).pipe(Effect.ensuring(Effect.sync(() => {
-      client?.removeAllListeners("notification").end(ignore)
-      close()
-    })))
-  })
-
-/** The message of an error before a statement was sent. */
-export const notAcquired = "Failed to acquire connection"
 
 export const tooManyConnections = "53300"
 
@@ -127,106 +72,60 @@ export const isRefusedLogin = (error: unknown): boolean =>
 /** How long a caller waits for a connection that is in use, if the server allows no further one. */
 const crowdedMillis = 20
 
-type Limits = Pick<Pg.PoolConfig, "allowExitOnIdle" | "idleTimeoutMillis" | "max">
-
-/** A pool of our own, which opens connections on demand. */
-export const poolOf = (
-  { config, login, pg }: Driver,
-  limits: Limits = {}
-): { readonly pool: Pg.Pool; readonly close: () => void } => {
-  const { close, options } = optionsOf(login)
-  const pool = new pg.Pool({
-    ...options,
-    max: config.maxConnections,
-    idleTimeoutMillis: config.idleTimeout ? clampedMillis(config.idleTimeout) : undefined,
-    maxLifetimeSeconds: config.connectionTTL ? clampedSeconds(config.connectionTTL) : undefined,
-    ...limits
-  })
-  // the statement that uses a broken connection has the error too
-  pool.on("error", ignore).on("connect", (client) => client.on("error", ignore))
-  return {
-    pool,
-    close: () => {
-      pool.end(ignore)
-      close()
-    }
-  }
-}
-
 export interface Pooled {
-  readonly pool: Pg.Pool
+  readonly pool: Pool
   readonly sessions: Sessions
-  readonly close: () => void
 }
 
 /** Ends a connection, and gives its place back to the pool. */
-type Drop = (client: Pg.PoolClient) => void
+type Drop = (link: Link) => void
 
-/** The connections of such a pool. It uses `spare` while the server refuses it. */
+/** A pool of our own, and its connections. It uses `spare` while the server refuses it. */
 export const pooled = (
-  driver: Driver,
+  { config, login }: Driver,
   spare: Sessions | undefined,
-  limits: Limits = {},
-  drop: Drop = (client) => client.release(true)
+  limits: Partial<Limits> = {},
+  drop: Drop = (link) => link.end()
 ): Pooled => {
-  const { close, pool } = poolOf(driver, limits)
-  const open = new Set<Pg.PoolClient>()
-  pool.on("connect", (client) => open.add(client)).on("remove", (client) => open.delete(client))
+  const pool = new Pool(login, {
+    max: config.maxConnections ?? 10,
+    idleMillis: clampedMillis(config.idleTimeout ?? "10 seconds") || Infinity,
+    lifeMillis: clampedMillis(config.connectionTTL ?? 0) || Infinity,
+    keepsAlive: true,
+    ...limits
+  })
   const sessions: Sessions = (onTaken, isWanted, onRefused) =>
-    pool.connect((cause, client) => {
-      if (!cause && client !== undefined) return onTaken(Result.succeed(ownSession(client, drop)))
-      if (!isRefusedLogin(cause) || !isWanted()) {
-        return onTaken(Result.fail(sqlError(notAcquired, cause)))
-      }
-      if (cause) onRefused?.(cause)
-      if (codeOf(cause) === tooManyConnections && open.size > 0) {
+    pool.take((taken) => {
+      if (Result.isSuccess(taken)) return onTaken(Result.succeed(ownSession(pool, taken.success, drop)))
+      const error = taken.failure
+      if (!isRefusedLogin(error) || !isWanted()) return onTaken(Result.fail(error))
+      onRefused?.(new Error(reasonOf(error)))
+      if (codeOf(error) === tooManyConnections && pool.links.size > 0) {
         setTimeout(sessions, crowdedMillis, onTaken, isWanted, onRefused)
       } else if (spare === undefined) {
-        onTaken(Result.fail(sqlError(notAcquired, cause)))
+        onTaken(Result.fail(error))
       } else {
         spare(onTaken, isWanted, onRefused)
       }
     })
-  return { pool, sessions, close }
+  return { pool, sessions }
 }
 
-const queryCanceled = "57014"
+/** The same, until the Scope closes. */
+export const openPool = (...all: Parameters<typeof pooled>): Effect.Effect<Pooled, never, Scope.Scope> =>
+  Effect.acquireRelease(Effect.sync(() => pooled(...all)), ({ pool }) => Effect.sync(() => pool.close()))
 
-/**
- * A commit whose wait for a synchronous standby is cancelled succeeds with a warning. Here it fails, with a code that
- * leaves its outcome open.
- */
-const ownSession = (client: Pg.PoolClient, drop: Drop): Session => {
+const ownSession = (pool: Pool, link: Link, drop: Drop): Session => {
   let isOver = false
-  let warning: Error | undefined
-  const onNotice = (notice: { readonly message: string | undefined; readonly routine: string | undefined }): void => {
-    if (notice.routine !== "SyncRepWaitForLSN") return
-    warning = Object.assign(new Error(notice.message), { code: queryCanceled })
-  }
-  client.on("notice", onNotice)
-  const end = (isDropped: boolean): void => {
+  const end = (finish: Drop): void => {
     if (isOver) return
     isOver = true
-    client.off("notice", onNotice)
-    if (isDropped) drop(client)
-    else client.release()
+    finish(link)
   }
   return {
-    query: (query, values, done) =>
-      client.query<Row>(
-        { ...query, values: [...values] },
-        (error: Error | null, result: Pg.QueryResult<Row> | Array<Pg.QueryResult<Row>>) => {
-          const cause = error ?? warning
-          warning = undefined
-          done(
-            cause
-              ? Result.fail(sqlError("Failed to execute statement", cause))
-              : Result.succeed((Array.isArray(result) ? result.at(-1)! : result).rows)
-          )
-        }
-      ),
-    release: () => end(false),
-    drop: () => end(true)
+    query: (query, values, done) => link.query(query, values, done),
+    release: () => end(() => pool.release(link)),
+    drop: () => end(drop)
   }
 }
 
@@ -255,16 +154,6 @@ export const terminateSelf = (connection: Connection): Effect.Effect<void> =>
     { discard: true }
   )
 
-/** Runs an effect whose defects count as errors of the client. */
-export const callback = <A>(effect: Effect.Effect<A, SqlError>, done: Done<A>): void =>
-  void Effect.runCallback(effect, {
-    onExit: (exit) => {
-      if (Exit.isSuccess(exit)) return done(Result.succeed(exit.value))
-      const cause = Cause.squash(exit.cause)
-      done(Result.fail(cause instanceof SqlError ? cause : sqlError("The client failed", cause)))
-    }
-  })
-
 /** Connections of the application's pool. Each is outside of any transaction that the caller has open. */
 export const borrowed = (sql: SqlClient): Sessions => (onTaken) => {
   const scope = Effect.runSync(Scope.make())
@@ -287,7 +176,7 @@ const borrowedSession = (connection: Connection, giveBack: Effect.Effect<void>):
       callback(
         statements === undefined
           ? execute(connection, text, values)
-          : Effect.map(executeAtomically(connection, statements), (all) => all.at(-1) ?? []),
+          : atomically(statements, (all) => executeAll(connection, all)),
         done
       ),
     release: () => end(giveBack),
@@ -334,10 +223,6 @@ const borrowedIfFaithful = (sql: SqlClient): Sessions => (onTaken, ...rest) =>
 
 /** The connections of a service without a `Budget`, until the Scope closes. */
 export const sessionsOf = (sql: SqlClient, driver: Driver | undefined): Effect.Effect<Sessions, never, Scope.Scope> =>
-  driver === undefined ? Effect.succeed(borrowed(sql)) : Effect.map(
-    Effect.acquireRelease(
-      Effect.sync(() => pooled(driver, borrowedIfFaithful(sql))),
-      ({ close }) => Effect.sync(close)
-    ),
-    ({ sessions }) => sessions
-  )
+  driver === undefined
+    ? Effect.succeed(borrowed(sql))
+    : Effect.map(openPool(driver, borrowedIfFaithful(sql)), ({ sessions }) => sessions)

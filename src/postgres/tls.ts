@@ -1,6 +1,6 @@
 /**
  * What the settings of a connection say about TLS: the parameters of its URL, the option `ssl`, and the variables of
- * libpq. Each driver reads only some of them, and drops the others without a word.
+ * libpq. Effect's client reads only some of them, and drops the others without a word.
  *
  * A setting allows a range of protection. The connection gets the most that all allow, and never less than one demands.
  * If none demands or forbids TLS, it is used as libpq does: when the server offers it, and with any certificate.
@@ -10,7 +10,6 @@
 import { readFileSync } from "node:fs"
 import type { ConnectionOptions } from "node:tls"
 import { checkServerIdentity } from "node:tls"
-import type { TlsReading } from "./client.js"
 import { mistake, reasonOf } from "./sql.js"
 
 type Texts = Readonly<Partial<Record<string, string>>>
@@ -25,7 +24,6 @@ export interface Tls {
   readonly ssl: false | ConnectionOptions
   /** Whether the connection goes on without `ssl` if the server has no TLS. */
   readonly isOptional: boolean
-  readonly binding: string
   readonly isDirect: boolean
   /** Names two settings that contradict each other. */
   readonly warning: string | undefined
@@ -54,7 +52,7 @@ const choices: Readonly<Record<string, Readonly<Record<string, Range | null>>>> 
   ssl: { true: on, 1: on, require: on, false: off, 0: off, "no-verify": unverified },
   requiressl: { 1: on, 0: null },
   sslaccept: { strict: verified, accept_invalid_certs: unverified },
-  channel_binding: { require: on, prefer: null, disable: null },
+  channel_binding: { prefer: null, disable: null },
   sslnegotiation: { direct: on, postgres: null },
   uselibpqcompat: { true: null, false: null },
   ssl_min_protocol_version: { "TLSv1.2": null, "TLSv1.3": null },
@@ -98,24 +96,21 @@ export const tlsOf = (settings: Settings): Tls => {
           own?.(host, certificate)
     },
     isOptional,
-    binding: level > plain ? values["channel_binding"] ?? "disable" : "disable",
     isDirect: values["sslnegotiation"] === "direct",
     warning
   }
 }
 
-/** Returns a setting that a client does not honour, if it reads only these. */
-export const ignoredBy = (reading: TlsReading, settings: Settings): string | undefined => {
+/** Returns a setting that Effect's client does not honour. It reads the option, and without that only `sslmode`. */
+export const ignoredByClient = (settings: Settings): string | undefined => {
+  const { option } = settings
+  const sslmode = option === undefined ? settings.parameters["sslmode"] : undefined
   const wanted = meaningOf(settings)
-  const actual = meaningOf({
-    parameters: pick(settings.parameters, reading.parameters),
-    option: reading.readsOption ? settings.option : undefined,
-    variables: pick(settings.variables, reading.variables)
-  })
+  const actual = meaningOf({ parameters: sslmode === undefined ? {} : { sslmode }, option, variables: {} })
+  const mayFallBack = sslmode === "allow" || sslmode === "prefer"
   const isTrusting = settings.variables["NODE_TLS_REJECT_UNAUTHORIZED"] === "0" && !actual.options.rejectUnauthorized
   const most = Math.min(actual.most, isTrusting ? encrypted : actual.options.checkServerIdentity ? signed : named)
-  if (wanted.values["channel_binding"] === "require") return wanted.nameOf("channel_binding")
-  if ((reading.mayFallBack ? Math.min(most, optional) : most) < wanted.least) return wanted.strictest
+  if ((mayFallBack ? Math.min(most, optional) : most) < wanted.least) return wanted.strictest
   const [field] =
     Object.entries(wanted.options).find(([key, value]) =>
       key !== "rejectUnauthorized" && String(value) !== String(Reflect.get(actual.options, key))
@@ -125,13 +120,9 @@ export const ignoredBy = (reading: TlsReading, settings: Settings): string | und
   return parameter === undefined ? `the option ssl.${field}` : wanted.nameOf(parameter)
 }
 
-const pick = (texts: Texts, names: ReadonlyArray<string>): Texts =>
-  Object.fromEntries(Object.entries(texts).filter(([name]) => names.includes(name)))
-
 const meaningOf = (settings: Settings) => {
   const { option, parameters } = settings
-  // `pg` makes the key of an object that it was given non-enumerable
-  const entries = typeof option === "object" ? Object.entries({ ...option, key: option.key }) : []
+  const entries = typeof option === "object" ? Object.entries(option) : []
   const given: ConnectionOptions = Object.fromEntries(entries.filter(([, value]) => value !== undefined))
   const values = { ...defaultsOf(settings, given), ...parameters }
   const nameOf = (name: string): string =>
@@ -179,6 +170,12 @@ const rangeOf = (name: string, values: Texts, hasAuthority: boolean, setting: st
   if (known === undefined) {
     if (name in fields) return null
     throw mistake(`the setting ${setting} is not supported; check its spelling, or remove it`)
+  }
+  if (name === "channel_binding" && value === "require") {
+    throw mistake(
+      `${setting} is not supported, because Effect's driver cannot bind a login to TLS; ` +
+        "remove it, and use sslmode=verify-full, which also proves which server it is"
+    )
   }
   if (!Object.hasOwn(known, value)) throw mistake(`${setting} is not supported; use ${Object.keys(known).join(", ")}`)
   // anybody gets a certificate from a public authority, so only a private one can replace the check of the name

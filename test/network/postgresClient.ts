@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer"
 import * as Net from "node:net"
 import type { Server } from "../../benchmarks/suites/commit/postgres.js"
 
-export { clientOf, commitUnseen, usesPg } from "./postgresPool.js"
+export { clientOf, commitUnseen } from "./postgresPool.js"
 
 /** Whether Synod can open connections of its own with the configuration of a client, or has to share its pool. */
 export const kinds = ["own", "shared"] as const

@@ -22,6 +22,3 @@ export const clientOf = (
 /** Uses the connection of the driver, which is below the one that Synod guards. */
 export const commitUnseen = (sql: PgClient.PgClient) =>
   Effect.flatMap(sql.transactionService, ([{ connection }]) => connection.query("COMMIT", []))
-
-/** Whether the client of this edition uses the package `pg`, and so its global parsers. */
-export const usesPg = false

@@ -1,8 +1,9 @@
 /** What an application or an administrator has set for other tables changes no result, or is refused with its cause. */
 import * as PgClient from "@effect/sql-pg/PgClient"
+import * as PgTypes from "@effect/sql-pg/PgTypes"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
-import { Context, Effect, Layer, Schema } from "effect"
-import { Client, defaults, types } from "pg"
+import { Context, Effect, Layer, Result, Schema } from "effect"
+import { Client } from "pg"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { ActorStore } from "synod/durable/ActorStore"
 import * as PostgresActorStore from "synod/durable/PostgresActorStore"
@@ -10,7 +11,7 @@ import * as Network from "synod/network/Network"
 import { SharedLog } from "synod/services/consensus/SharedLog"
 import * as PostgresLog from "synod/services/PostgresLog"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
-import { clientOf, usesPg } from "../network/postgresClient.js"
+import { clientOf } from "../network/postgresClient.js"
 import { quiet } from "../services/support.js"
 
 class Deposit extends Actor.Request("Deposit", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
@@ -27,7 +28,7 @@ interface Habit {
   readonly name: string
   /** Statements of an administrator that begin and end it. */
   readonly sql?: readonly [begin: string, end: string]
-  /** Changes the package `pg`, and returns how to undo that. */
+  /** Changes the global codecs of the driver, and returns how to undo that. */
   readonly driver?: () => () => void
   readonly refusal?: RegExp
   readonly refusedWays?: ReadonlyArray<Way>
@@ -39,36 +40,33 @@ const setting = (name: string, refusal?: RegExp): Habit => ({
   refusal
 })
 
-const parser = (name: string, type: number, parse: (text: string) => unknown, refusedWays: Array<Way>): Habit => ({
+/** `change` gets the value that the built-in codec reads. */
+const parser = (name: string, type: number, change: (value: any) => unknown, refusedWays: Array<Way>): Habit => ({
   name: `a parser that gives ${name}`,
   driver: () => {
-    const usual = types.getTypeParser(type)
-    types.setTypeParser(type, parse)
-    return () => types.setTypeParser(type, usual)
+    const usual = PgTypes.makeRegistry()
+    PgTypes.register(type, {
+      encode: (value) => PgTypes.encode(value, type, usual),
+      decode: (bytes) => Result.map(PgTypes.decode(bytes, type, 1, usual), change)
+    })
+    return () => PgTypes.unregister(type)
   },
   refusal: /likely cause is a type parser/,
-  refusedWays: usesPg ? refusedWays : []
+  refusedWays
 })
+
+const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 
 const security = (change: string) => `ALTER TABLE bank.actors ${change}; ALTER TABLE bank.entry ${change}`
 
 const habits: ReadonlyArray<Habit> = [
-  parser("bytea as text", 17, (text) => text, ["shared"]),
-  parser("other bytes for bytea", 17, (text) => Buffer.from(text), ["shared"]),
-  parser("bigint as a BigInt", 20, BigInt, []),
-  parser("a rounded bigint", 20, (text) => Math.fround(Number(text)), ["shared"]),
-  parser("integer as text", 23, (text) => text, []),
-  parser("boolean as text", 16, (text) => text, ["own", "shared"]),
+  parser("bytea as text", 17, hex, ["shared"]),
+  parser("other bytes for bytea", 17, (bytes) => Buffer.from(hex(bytes)), ["shared"]),
+  parser("bigint as text", 20, String, []),
+  parser("a rounded bigint", 20, (value) => Math.fround(Number(value)), ["shared"]),
+  parser("integer as text", 23, String, []),
+  parser("boolean as text", 16, String, ["own", "shared"]),
   parser("trimmed text", 25, (text) => text.trim(), ["own", "shared"]),
-  {
-    name: "pg.defaults.binary",
-    driver: () => {
-      defaults.binary = true
-      return () => void (defaults.binary = false)
-    },
-    refusal: /likely cause is a type parser/,
-    refusedWays: usesPg ? ["shared"] : []
-  },
   {
     name: "settings of formats, transactions and time",
     sql: [
@@ -202,7 +200,7 @@ describe.skipIf(binaries() === undefined)("the habits of other users of PostgreS
         ]
         for (const read of reads) {
           const outcome = yield* outcomeOf(Effect.as(read, "works"))
-          expect(outcome).toMatch(habit.refusedWays?.length === 0 ? /works/ : habit.refusal!)
+          expect(outcome).toMatch(habit.refusal!)
         }
       }))
   )
@@ -221,7 +219,7 @@ describe.skipIf(binaries() === undefined)("the habits of other users of PostgreS
       yield* during({ name: "no login", sql: ["ALTER ROLE app NOLOGIN", "ALTER ROLE app LOGIN"] })
       expect(yield* read).toBe("bytes 7")
       yield* during(habits[1]!)
-      expect(yield* read).toMatch(usesPg ? habits[1]!.refusal! : /^bytes 7$/)
+      expect(yield* read).toMatch(habits[1]!.refusal!)
     })))
 
   it.live("the options of a client that rename columns change nothing", () =>

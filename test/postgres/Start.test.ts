@@ -28,7 +28,7 @@ const errors = [
   ["53300", "sorry, too many clients already", true],
   ["25006", "the server is a standby", true],
   ["08P01", "no more connections allowed (max_client_conn)", true],
-  [undefined, "Connection terminated unexpectedly", true],
+  [undefined, "Connection closed unexpectedly", true],
   ["08P01", "SASL authentication failed", false],
   ["28P01", "password authentication failed", false],
   ["3D000", "database \"bank\" does not exist", false],

@@ -77,17 +77,13 @@ const table: ReadonlyArray<Row> = [
   ["user=certified&sslrootcert=@ca", member, named],
   ["user=certified&PGSSLCERT=@cert&PGSSLKEY=@key", { ca }, named],
   ["user=certified", trusting, refusedOverTls("client certificate")],
-  // channel binding
-  ["user=scram&sslmode=require&channel_binding=require", { ca }, named],
-  ["user=scram&channel_binding=require&password=wrong", trusting, refusedOverTls("authentication failed")],
   ["user=clear&channel_binding=prefer", trusting, encrypted],
-  // the server would complain if it got this password
-  ["user=clear&channel_binding=require&password=wrong", trusting, refusedOverTls("a login without it")],
-  ["PGCHANNELBINDING=require", trusting, refusedOverTls("a login without it")],
   // what cannot be honoured
   ["sslcrl=@ca", { ca }, refusedOverTls("CRL")],
   ...["sslmode=required", "ssl=yes", "PGSSLMODE=on", "gssencmode=require"]
     .map((settings): Row => [settings, none, refused(`${settings} is not supported`)]),
+  ["user=scram&sslmode=require&channel_binding=require", { ca }, refused("remove it, and use sslmode=verify-full")],
+  ["PGCHANNELBINDING=require", trusting, refused("PGCHANNELBINDING=require is not supported")],
   ["sslMode=require", none, refused("sslMode is not supported")],
   ["require_auth=scram-sha-256", none, refused("require_auth is not supported")],
   ["application_name=a?sslmode=require", none, refused("a second ?")],
@@ -98,19 +94,17 @@ const table: ReadonlyArray<Row> = [
 ]
 
 describe("the text of a URL", () => {
-  const clientOf = (url: string) => {
-    const login = makeLogin({ Client }, { url: Redacted.make(`postgres://${url}`) })
-    return new login.Client(login)
-  }
+  const loginOf = (url: string) => makeLogin({ url: Redacted.make(`postgres://${url}`) })
   it("may have a user and a socket", () =>
-    expect(clientOf("app:a;tls=@/b?host=/run/pg")).toMatchObject({ user: "app", host: "/run/pg", database: "b" }))
+    expect(loginOf("app:a;tls=@/b?host=/run/pg"))
+      .toMatchObject({ host: "/run/pg", isTcp: false, config: { username: "app", database: "b" } }))
   it.each([
     ["h/b?application_name=x#1&sslmode=require", "%23"],
     ["h/b#?sslmode=require", "%23"],
     ["h/b?application_name=x;sslmode=require", "write &"],
     ["app:a/b@h/b", "percent-encode"],
     ["h:1,i:2/b", "one host"]
-  ])("%s is refused with advice", (url, advice) => expect(() => clientOf(url)).toThrow(advice))
+  ])("%s is refused with advice", (url, advice) => expect(() => loginOf(url)).toThrow(advice))
   it("with a wrong sslpassword names that setting", () =>
     expect(refusalOf(Object.assign(new Error("bad decrypt"), { code: "ERR_OSSL_BAD_DECRYPT" }), "")?.detail)
       .toContain("sslpassword"))
@@ -195,10 +189,8 @@ describe.skipIf(binaries() === undefined)("TLS to PostgreSQL", { concurrent: fal
         Effect.gen(function*() {
           expect(yield* startOf(storeOf(configOf(server, settings, ssl)))).toContain(outcome)
           const own = yield* startOf(applicationOf(configOf(server, settings, ssl)))
-          if (/channel_?binding=require/i.test(settings)) expect(own).toContain("not honour channel_binding=require")
-          else expect(own === ok, `PostgresClient: ${own}`).toBe(outcome === ok)
-          // `pg` throws in a listener of its socket for these values, before Synod sees the client
-          if (outcome === ok || (server > 0 && /ssl=(false|yes)/.test(settings))) return
+          expect(own === ok, `PostgresClient: ${own}`).toBe(outcome === ok)
+          if (outcome === ok) return
           expect(yield* startOf(withClient("store", configOf(server, settings, ssl)))).not.toBe(ok)
         })))
   }
@@ -208,27 +200,25 @@ describe.skipIf(binaries() === undefined)("TLS to PostgreSQL", { concurrent: fal
     (user) =>
       Effect.gen(function*() {
         const config = configOf(1, "user=certified", { ca, ...member })
-        // twice, because `pg` hides the key of an object that it is given
-        for (const _ of [1, 2]) expect(yield* startOf(withClient(user, config))).toBe(ok)
+        expect(yield* startOf(withClient(user, config))).toBe(ok)
         expect(yield* startOf(withClient(user, configOf(0, "ssl=true&sslmode=disable")))).toContain(
           "not honour ssl=true"
         )
         expect(yield* startOf(withClient(user, configOf(1, "user=scram&channel_binding=require", { ca }))))
-          .toContain("not honour channel_binding=require")
+          .toContain("channel_binding=require is not supported")
       })
   )
 
   it.live("a log connects as a store does", () =>
     Effect.gen(function*() {
-      const logOn = (server: number) =>
-        PostgresLog.layerConnect(configOf(server, "user=scram&channel_binding=require&sslrootcert=@ca"))
+      const logOn = (server: number) => PostgresLog.layerConnect(configOf(server, "user=scram&sslrootcert=@ca"))
       for (const [server, outcome] of named.entries()) expect(yield* startOf(logOn(server))).toContain(outcome)
     }))
 
   it.live("each new connection reads the files again", () =>
     Effect.gen(function*() {
       write("renewed", ca)
-      const config = configOf(1, "user=scram&channel_binding=require&sslrootcert=@renewed")
+      const config = configOf(1, "user=scram&sslrootcert=@renewed")
       const store = Context.get(yield* quiet(Layer.build(storeOf(config))), ActorStore)
       const read = store.get([{ table: "actors", partition: 0, key: "a" }])
       write("renewed", stranger.cert)

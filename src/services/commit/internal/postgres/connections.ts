@@ -20,11 +20,11 @@ import type { SqlError } from "effect/sql/SqlError"
 import { randomInt } from "node:crypto"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
-import { sqlError } from "../../../../postgres/client.js"
+import { type Done, sqlError } from "../../../../postgres/client.js"
 import { boolean, onlyRow, orNull, reading, type Rows, text } from "../../../../postgres/columns.js"
 import { driverOf, sharing } from "../../../../postgres/driver.js"
 import { Runner } from "../../../../postgres/runner.js"
-import type { Done, Session, Sessions } from "../../../../postgres/sessions.js"
+import type { Session, Sessions } from "../../../../postgres/sessions.js"
 import { borrowed, pooled, reserve, together, tooManyConnections } from "../../../../postgres/sessions.js"
 import {
   codeOf,
@@ -40,7 +40,7 @@ import { redirectReserve } from "./work.js"
 const timeoutMillis = 10_000
 
 /** A participant has no Scope, so its connections end by themselves, and do not keep the process alive. */
-const limits = { idleTimeoutMillis: 2_000, allowExitOnIdle: true }
+const limits = { idleMillis: 2_000, keepsAlive: false }
 
 /** The names are JSON text, which needs no parser of the client. */
 const branches = `SELECT ${standby},

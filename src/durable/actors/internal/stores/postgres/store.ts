@@ -441,7 +441,7 @@ const compare = (a: string, b: string): number => a < b ? -1 : a > b ? 1 : 0
 
 const column = <A, K extends keyof A>(rows: ReadonlyArray<A>, name: K): Array<A[K]> => rows.map((row) => row[name])
 
-/** The driver returns a `Buffer`, whose `slice` does not copy. */
+/** A codec of the application may return a `Buffer`, whose `slice` does not copy. */
 const plain = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
 
 /** Tables, keys, starts, lengths and data. One parameter with all values travels as bytes, and an array as text. */

@@ -4,8 +4,8 @@
  * @internal
  */
 import type { SqlError } from "effect/sql/SqlError"
+import { notAcquired } from "../../../../../postgres/Pool.js"
 import { detailOf, type Refusal, refusalOf } from "../../../../../postgres/refusal.js"
-import { notAcquired } from "../../../../../postgres/sessions.js"
 import { codeOf, isSqlState, reasonOf } from "../../../../../postgres/sql.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../../SharedLogError.js"
 
