@@ -76,7 +76,7 @@ describe("ClusterStorage, with data of Effect 3", () => {
         expect(Exit.isFailure(exit) && Cause.pretty(exit.cause)).toMatch(/Order from Effect 3.*option workflowKey/)
         const token = yield* DurableDeferred.tokenFromPayload(Paid, { workflow: Order, payload: earlier })
         const signal = DurableDeferred.succeed(Paid, { token, value: undefined })
-        expect(yield* withOptions()(Effect.isFailure(Effect.sandbox(Effect.timeout(signal, "5 seconds"))))).toBe(true)
+        expect(Cause.pretty(yield* withOptions()(Effect.flip(Effect.sandbox(signal))))).toContain("workflowKey")
 
         const both = Effect.all([Order.execute(earlier), Order.execute({ shop: "a", number: 2 })])
         expect(yield* withOptions({ workflowKey: (_, json) => idempotencyKey(json) })(both)).toEqual(["earlier", "new"])

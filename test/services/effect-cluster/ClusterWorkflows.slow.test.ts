@@ -257,7 +257,9 @@ describe("ClusterStorage", () => {
     const tell = Effect.gen(function*() {
       const counter = (yield* Counter.client)("one")
       for (const numbers of [counter.Endless(), counter.Guarded()]) {
-        expect(errorOf(yield* Effect.exit(Stream.runDrain(numbers)))).toMatch(/cannot store the reply[^]*1\.5/)
+        expect(errorOf(yield* Effect.exit(Stream.runDrain(numbers)))).toMatch(
+          /cannot store the reply[^]*Expected an integer/
+        )
         expect(yield* counter.Ping()).toBe(1)
       }
     })

@@ -35,7 +35,7 @@ import { messagesMachine } from "./codecs.js"
 import { remoteCallsOf, withoutFalseInterrupts, withRemoteCalls } from "./departure.js"
 import { isEvicted } from "./eviction.js"
 import type { Executions, KeyOf } from "./inherited.js"
-import { isEarlier, makeExecutions, readEnvelope, readReply } from "./inherited.js"
+import { isEarlier, makeExecutions, readEnvelope, readReply, UnknownKey } from "./inherited.js"
 import type { Command, CommandOf, Origin, Result, State, Waiting } from "./messages.js"
 import { deletionOf, waitingOf } from "./messages.js"
 import * as Proposals from "./proposals.js"
@@ -310,6 +310,13 @@ const encodedOf = (
       missing: ids.filter((_, index) => found[index] === undefined)
     }))
 
+  // Effect repeats a signal for ever after an error. So the refusals that time does not end are defects.
+  const earlierOf = (envelope: Envelope) =>
+    Effect.catchIf(
+      refail(executions.find(envelope.address, envelope)),
+      ({ cause }) => cause instanceof UnknownKey,
+      Effect.die
+    )
   const save = (saving: Saving) =>
     Effect.flatMap(
       whole(
@@ -319,7 +326,7 @@ const encodedOf = (
       ),
       (result) =>
         result._tag === "TooManySignals"
-          ? Effect.flatMap(read(tooManySignals), fail)
+          ? Effect.flatMap(read(tooManySignals), (why) => Effect.orDie(fail(why)))
           : savedOf(saving, result, maxBytes, missingRequests)
     )
   const copySignal = (signal: RequestEnvelope, address: Envelope["address"]) =>
@@ -335,7 +342,7 @@ const encodedOf = (
 
   return {
     saveEnvelope: (saving) =>
-      Effect.flatMap(refail(executions.find(saving.envelope.address, saving.envelope)), (earlier) => {
+      Effect.flatMap(earlierOf(saving.envelope), (earlier) => {
         if (earlier._tag === "Stored") return save(readdressed(saving, earlier.address))
         if (earlier._tag === "Evicted") return savedOf(saving, earlier, maxBytes, missingRequests)
         const copies = Effect.forEach(earlier.signals, (signal) => copySignal(signal, saving.envelope.address))
