@@ -136,3 +136,20 @@ test("a change keeps each unknown value or reports its loss, and no change keeps
     )
   }
 })
+
+test.each([Result.succeed, Result.fail])("an unknown value in a Result follows its object to another place", (wrap) => {
+  const codecOf = (fields) =>
+    Codec.fromSchema(Schema.Array(Schema.Result(Schema.Struct(fields), Schema.Struct(fields))))
+  const [wide, own] = [codecOf({ n: Schema.Int, secret: Schema.optional(Schema.String) }), codecOf({ n: Schema.Int })]
+  const written = Result.getOrThrow(readSide(SchemaChange.describe(wide)))
+  const carrier = new Carrier(written, sideOf(own), findingsOf(relateSides(written, sideOf(own))))
+  const all = [wrap({ n: 1, secret: "a" }), wrap({ n: 1, secret: "b" })]
+  const cargo = carrier.load(Codec.encodeSync(wide, all), Codec.encodeSync(own, all))
+  const marked = Codec.decodeSync(own, Codec.encodeSync(own, all))
+  mark(cargo.tree, marked)
+
+  const next = [wrap({ ...Result.merge(marked[1]), n: 2 }), marked[0]]
+  const bytes = carrier.bytesOf(carrier.carry(cargo, next, Codec.encodeSync(own, next)))
+  const decode = Result.getOrThrow(SchemaChange.decoder(describeSide(carrier.side), wide))
+  expect(decode(new Codec.Reader(bytes))).toEqual([wrap({ n: 2, secret: "b" }), wrap({ n: 1, secret: "a" })])
+})

@@ -38,7 +38,7 @@ export const freeze = (part: unknown): void => {
   else if (part instanceof Set) Object.freeze(Object.defineProperties(part, ofSet))
   else if (part instanceof Date) Object.preventExtensions(Object.defineProperties(part, ofDate))
   else {
-    // Effect stores its hash in an instance, so it must stay extensible
+    // an instance may add caches, so it must stay extensible
     for (const name of fieldsOf(part)) {
       if (Object.getOwnPropertyDescriptor(part, name)?.writable === true) {
         Object.defineProperty(part, name, { writable: false })

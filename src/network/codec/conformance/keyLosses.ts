@@ -1,6 +1,6 @@
 /**
- * The keys that an application's own filter removes from a value. In a plain record such a key is a `Misfit`. But the parser of
- * Effect skips it silently, and a union may choose a member without it. So the code of the filter shapes the value there.
+ * The keys that an application's own filter removes from a value. In a plain record such a key is a `Misfit`. But the parser
+ * skips it silently, and a union may choose a member without it. So the code of the filter shapes the value there.
  *
  * @internal
  */

@@ -6,7 +6,7 @@ import { storedAs } from "../../../../network/codec/containers.js"
 import { foundations, refusalOf, storyOn } from "./mixedClusters.js"
 
 const Point = Schema.Struct({ x: Schema.Int })
-const calls = { command: Schema.Int, result: Schema.Void }
+const calls = { command: Schema.String, result: Schema.Void }
 
 /** It stores the bytes and the description of a release on Effect 3. */
 const former = ReplicatedStateMachine.machine("stock", {
@@ -16,7 +16,7 @@ const former = ReplicatedStateMachine.machine("stock", {
     due: Schema.Date.annotate({ identifier: "DateFromSelf" })
   }),
   initial: { counts: [], due: new Date(0) },
-  apply: ({ counts }, count) => [{ counts: [...counts, [{ x: 1 }, count]], due: new Date(NaN) }, undefined]
+  apply: ({ counts }) => [{ counts: [...counts, [{ x: 1 }, 1]], due: new Date(NaN) }, undefined]
 })
 
 const ported = {
@@ -38,8 +38,7 @@ const repair = ({ counts, due }) => ({
 for (const foundation of ["Raft", "a shared log"]) {
   storyOn(foundation)("equal keys are refused, and a migration gets all entries", function*(nodes) {
     const { members } = foundations[foundation]
-    yield* nodes.startAll(() => former)
-    yield* Effect.forEach([2, 3], (count) => nodes.at("a").propose(count))
+    yield* nodes.startAll(() => former) // each member adds an entry
     yield* Effect.delay(Effect.forEach(members, nodes.stop), 500)
     yield* nodes.newNetwork ?? Effect.void
 
@@ -50,6 +49,9 @@ for (const foundation of ["Raft", "a shared log"]) {
     const migration = { from: former, state: repair }
     yield* nodes.startAll(() => ReplicatedStateMachine.machine("stock", { ...ported, version: 2, migration }))
     yield* Effect.sleep("3 seconds")
-    expect(yield* nodes.at("a").read(({ counts, due }) => [[...counts], due])).toEqual([[[{ x: 1 }, 5]], null])
+    expect(yield* nodes.at("a").read(({ counts, due }) => [[...counts], due])).toEqual([
+      [[{ x: 1 }, members.length]],
+      null
+    ])
   })
 }
