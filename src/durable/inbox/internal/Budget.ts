@@ -5,7 +5,6 @@
  * A paused or failing actor never gives its part back. So each limit is a fraction of the room that is still free, and some
  * room always remains for others. Source: A. K. Choudhury and E. L. Hahne, "Dynamic Queue Length Thresholds", 1998.
  */
-import { cached } from "../../actors/internal/schemas/manifests.js"
 import { actorOf, groupOf } from "./body.js"
 import type { Portion } from "./Table.js"
 
@@ -43,7 +42,9 @@ export class Budget {
   /** Deals out up to `limit` rows. The groups take turns, and so do the receivers within each. The result is in that order. */
   share(waiting: ReadonlyArray<Portion>, limit: number): ReadonlyArray<Portion> {
     const queues = new Map<string, Array<Portion>>()
-    for (const portion of waiting) cached(queues, groupOf(portion.prefix), (): Array<Portion> => []).push(portion)
+    for (const portion of waiting) {
+      queues.getOrInsertComputed(groupOf(portion.prefix), (): Array<Portion> => []).push(portion)
+    }
 
     const granted = new Map<string, number>()
     let left = limit

@@ -5,7 +5,6 @@ import type { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
 import { isOpenOn } from "../../../fibers/OpenTransactions.js"
 import { codeOf, durableCommit } from "../../../postgres/sql.js"
-import { cached } from "../../actors/internal/schemas/manifests.js"
 import { PoolShare } from "./PoolShare.js"
 import { query, readCommitted } from "./schema.js"
 
@@ -129,4 +128,5 @@ const tableOn = (sql: SqlClient): ReceiptTable => {
 /** All nodes that use one client share one table, and so one part of its pool. */
 export const receiptTables = new WeakMap<SqlClient, ReceiptTable>()
 
-export const receiptTableOf = (sql: SqlClient): ReceiptTable => cached(receiptTables, sql, () => tableOn(sql))
+export const receiptTableOf = (sql: SqlClient): ReceiptTable =>
+  receiptTables.getOrInsertComputed(sql, () => tableOn(sql))

@@ -7,7 +7,6 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Microtask from "../../../fibers/Microtask.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
-import { cached } from "../../actors/internal/schemas/manifests.js"
 import { answered } from "./polls.js"
 import type { Range, Table } from "./Table.js"
 
@@ -50,7 +49,7 @@ export const lookUp = (
   prefixes: ReadonlyArray<string>
 ): Effect.Effect<Ranges, unknown> => {
   if (prefixes.length === 0) return Effect.succeed([])
-  const lookups = cached(hosts, env, () => ({ waiting: new Set<Lookup>(), isReading: false }))
+  const lookups = hosts.getOrInsertComputed(env, () => ({ waiting: new Set<Lookup>(), isReading: false }))
   return Effect.acquireUseRelease(
     Effect.map(Deferred.make<Ranges, unknown>(), (result): Lookup => ({ prefixes, result })),
     (lookup) => {

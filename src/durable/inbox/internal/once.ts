@@ -6,7 +6,6 @@ import { withFiber } from "../../../actor/internal/fiber.js"
 import { inboxOf } from "../../actors/internal/calls/Inbox.js"
 import { Attempt } from "../../actors/internal/jobs/Attempt.js"
 import { Hopeless } from "../../actors/internal/jobs/attempts.js"
-import { cached } from "../../actors/internal/schemas/manifests.js"
 import { assertName } from "../../actors/internal/step/messages.js"
 import { inSchemaOf } from "./behavior.js"
 import { exactlyOnceOn, isTransient } from "./receipts.js"
@@ -68,7 +67,7 @@ export const onceOn =
         throw new Error("SqlInbox.once needs SqlInbox.actor() in the list of the node, which deletes its receipts")
       }
 
-      const counts = cached(uses, running.attempt, () => new Map())
+      const counts = uses.getOrInsertComputed(running.attempt, () => new Map())
       const count = (step: number) => counts.set(name, (counts.get(name) ?? 0) + step)
       count(1)
       const use = Effect.gen(function*() {

@@ -10,7 +10,6 @@ import type { InboxFigures } from "../../actors/internal/calls/Inbox.js"
 import { briefOf, Refused } from "../../actors/internal/errors.js"
 import type { Node } from "../../actors/internal/node.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
-import { cached } from "../../actors/internal/schemas/manifests.js"
 import { Frontier } from "./Frontier.js"
 import { claim, standingOf } from "./ownership.js"
 import { Identify, maxBatch, Relay, relayId, Take } from "./relay.js"
@@ -57,10 +56,10 @@ const turns = new WeakMap<Environment, Map<string, Set<Microtask.Latch>>>()
 
 /** Lets the fibers of a host work one after the other, in the order of their arrival. */
 export const inTurn = <A, E>(env: Environment, name: string, work: Effect.Effect<A, E>): Effect.Effect<A, E> => {
-  const queues = cached(turns, env, () => new Map<string, Set<Microtask.Latch>>())
+  const queues = turns.getOrInsertComputed(env, () => new Map<string, Set<Microtask.Latch>>())
   return Effect.acquireUseRelease(
     Effect.sync(() => {
-      const queue = cached(queues, name, () => new Set<Microtask.Latch>())
+      const queue = queues.getOrInsertComputed(name, () => new Set<Microtask.Latch>())
       const turn = new Microtask.Latch(queue.size === 0)
       queue.add(turn)
       return { queue, turn }

@@ -22,7 +22,7 @@ import { done, type Epoch, sizeOf } from "../../actors/internal/partition/Epoch.
 import type { Value } from "../../actors/internal/rows/records.js"
 import { actorKey, type Address, addressOf, part } from "../../actors/internal/rows/rowKeys.js"
 import { rowOfFormat } from "../../actors/internal/schemas/Formats.js"
-import { cached, jsonIn, nameOf } from "../../actors/internal/schemas/manifests.js"
+import { jsonIn, nameOf } from "../../actors/internal/schemas/manifests.js"
 import { retimed } from "../../actors/internal/schemas/taskMessages.js"
 import type { Draft } from "../../actors/internal/step/Draft.js"
 import { afterPrefix, type Content, contentOf, prefixOf } from "./body.js"
@@ -132,7 +132,7 @@ const followUps = new WeakMap<Epoch, Set<FollowUp>>()
 
 /** While `work` runs, each step that takes rows for this actor also sends the message, if the outbox has room. */
 export const withFollowUp = <A, E>(epoch: Epoch, followUp: FollowUp, work: Effect.Effect<A, E>) => {
-  const all = cached(followUps, epoch, () => new Set())
+  const all = followUps.getOrInsertComputed(epoch, () => new Set())
   return Effect.acquireUseRelease(
     Effect.sync(() => all.add(followUp)),
     () => work,

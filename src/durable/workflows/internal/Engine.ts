@@ -6,7 +6,6 @@ import * as Microtask from "../../../fibers/Microtask.js"
 import type { Ground } from "../../actors/internal/attachments.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import type { RunningWork } from "../../actors/internal/runtime/Shutdown.js"
-import { cached } from "../../actors/internal/schemas/manifests.js"
 import { type AnyWorkflow, type Engine as WorkflowEngine, type Methods } from "./effectWorkflows.js"
 import { metricsOf } from "./metrics.js"
 import type { Settings } from "./settings.js"
@@ -80,7 +79,7 @@ export class Engine {
   /** Adds a body until the Scope closes. */
   register(registration: Registration): Effect.Effect<void, never, Scope.Scope> {
     const [name, version] = [registration.workflow._tag, versionOf(registration.workflow)]
-    const versions = cached(this.registrations, name, () => new Map())
+    const versions = this.registrations.getOrInsertComputed(name, () => new Map())
     const { mode, node } = this.ground
     const atHost = (f: (env: Environment) => Effect.Effect<void>) =>
       mode.ofHost(Effect.flatMap(node, ({ env }) => f(env))) ?? Effect.void

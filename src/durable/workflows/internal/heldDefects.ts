@@ -3,7 +3,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Standstill from "../../../time/Standstill.js"
 import { type Target, targetOf } from "../../actors/internal/calls/calls.js"
-import { cached } from "../../actors/internal/schemas/manifests.js"
 import { type AnyWorkflow, CaptureDefects } from "./effectWorkflows.js"
 import type { Engine } from "./Engine.js"
 import { causeIn, keepsFailing } from "./execution/data.js"
@@ -14,7 +13,7 @@ const holding = new WeakMap<AnyWorkflow, AnyWorkflow>()
 
 /** Returns the workflow with `CaptureDefects` set to false, unless it has that annotation. */
 export const holdingDefects = (workflow: AnyWorkflow): AnyWorkflow =>
-  cached(holding, workflow, () => {
+  holding.getOrInsertComputed(workflow, () => {
     const annotations = Context.merge(Context.make(CaptureDefects, false), workflow.annotations)
     return Object.create(workflow, { annotations: { value: annotations } })
   })

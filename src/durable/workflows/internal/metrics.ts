@@ -2,7 +2,6 @@
 import * as Metric from "effect/Metric"
 import * as Metrics from "../../../fibers/Metrics.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
-import { cached } from "../../actors/internal/schemas/manifests.js"
 
 const counter = (name: string, description: string) =>
   Metric.counter(`synod_workflow_${name}_total`, { description, incremental: true })
@@ -41,7 +40,7 @@ const maxNames = 256
 
 const bounded = <A>(all: Map<string, A>, name: string, make: (label: string) => A): A => {
   const label = all.has(name) || all.size < maxLabels ? name : "(other)"
-  return cached(all, label, () => make(label))
+  return all.getOrInsertComputed(label, () => make(label))
 }
 
 /** Replaces the numbers and ids in a name. A word with one digit, such as `s3`, stays. */
@@ -58,7 +57,7 @@ class Series {
   }
 
   with(outcome: string): Metrics.Recorder {
-    return cached(this.byOutcome, outcome, () => Metrics.recorder({ ...this.labels, outcome }))
+    return this.byOutcome.getOrInsertComputed(outcome, () => Metrics.recorder({ ...this.labels, outcome }))
   }
 }
 

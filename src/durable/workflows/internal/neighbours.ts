@@ -6,7 +6,6 @@ import * as Durations from "../../../time/Durations.js"
 import type { Target } from "../../actors/internal/calls/calls.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import type { Epoch } from "../../actors/internal/partition/Epoch.js"
-import { cached } from "../../actors/internal/schemas/manifests.js"
 import type { State } from "./execution/data.js"
 import type { Summary } from "./execution/declaration.js"
 
@@ -29,7 +28,7 @@ export const stateHere = ({ key, node, partition }: Target): State | undefined =
 const listen = (epoch: Epoch, actorId: string, listener: Listener): () => void => {
   const { tasks } = epoch.env
   const ofNode = listeners.get(tasks) ?? new Map<string, Set<Listener>>()
-  const all = cached(ofNode, actorId, () => new Set())
+  const all = ofNode.getOrInsertComputed(actorId, () => new Set())
   const onClose = (): void => listener()
   listeners.set(tasks, ofNode)
   all.add(listener)

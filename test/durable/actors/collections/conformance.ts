@@ -1,4 +1,4 @@
-/** The laws of collections and queries, which hold on each store and in both editions. They use only the public API. */
+/** The laws of collections and queries, which hold on each store. They use only the public API. */
 import { Deferred, Effect, Fiber, Layer, Option, Stream } from "effect"
 import * as DateTime from "effect/DateTime"
 import * as Schema from "effect/Schema"

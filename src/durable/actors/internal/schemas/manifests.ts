@@ -58,19 +58,6 @@ export const prefixOf = (part: string): string => {
     : `${tag}.${kind}.`
 }
 
-/** Returns the value of a key, and creates it the first time. */
-export const cached = <K, A>(
-  cache: { get(key: K): A | undefined; set(key: K, value: A): unknown },
-  key: K,
-  create: () => A
-): A => {
-  const known = cache.get(key)
-  if (known !== undefined) return known
-  const value = create()
-  cache.set(key, value)
-  return value
-}
-
 const sides = new WeakMap<Manifest, Map<string, EditedSide | undefined>>()
 
 export const sideOf = (manifest: Manifest, part: string): EditedSide | undefined =>

@@ -4,7 +4,6 @@
  */
 import type { Span, Wait } from "../../../../cluster/contract/actors/executions.js"
 import { maxListedBytes } from "../../../actors/internal/operations/values.js"
-import { cached } from "../../../actors/internal/schemas/manifests.js"
 import {
   causeIn,
   clockPrefix,
@@ -120,7 +119,7 @@ class Timeline {
       } else this.spans[index] = { ...this.spans[index]!, ...resultOf(value), ...aside, endedAt: at }
     }
     const unfinished = (activity: string) =>
-      cached(this.unfinished, activity, () => ({ position, at, types: new Set<string>() }))
+      this.unfinished.getOrInsertComputed(activity, () => ({ position, at, types: new Set<string>() }))
     if (kind === "activity" || kind === "signal") this.steps.set(position, name)
     if (kind === "child" || kind === "start" || kind === "detach") this.steps.set(position, nameIn(name).workflow)
     switch (kind) {

@@ -12,7 +12,6 @@ import * as Standstill from "../../../../time/Standstill.js"
 import { type Target, targetOf } from "../../../actors/internal/calls/calls.js"
 import { textOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
-import { cached } from "../../../actors/internal/schemas/manifests.js"
 import { Omission } from "../../../actors/internal/step/Repetitions.js"
 import type { QueueStore, TakeOptions } from "../stores.js"
 import { Claim, release } from "./Claim.js"
@@ -53,7 +52,7 @@ export class Workers {
     return withFiber((fiber) => {
       const scopes = [home, fiber.context].flatMap((context) => Option.toArray(Context.getOption(context, Scope.Scope)))
       const groups = [...new Set(scopes)].map((scope) =>
-        cached(this.byScope, scope, () => new WorkerGroup(node, scope))
+        this.byScope.getOrInsertComputed(scope, () => new WorkerGroup(node, scope))
       )
       const known = this.byFiber.get(fiber) ?? []
       this.byFiber.set(fiber, groups)
@@ -97,7 +96,7 @@ export class Workers {
     const loops = this.loops.get(queue.node) ?? new Map<string, Loop>()
     this.loops.set(queue.node, loops)
     if (loops.size > maxLoops) loops.clear()
-    return cached(loops, `${maxAttempts} ${queue.id}`, () => new Loop(queue, maxAttempts))
+    return loops.getOrInsertComputed(`${maxAttempts} ${queue.id}`, () => new Loop(queue, maxAttempts))
   }
 
   private next(claim: Claim, groups: ReadonlyArray<WorkerGroup>, wasEmpty: boolean): Effect.Effect<Lease, Error> {
@@ -114,7 +113,7 @@ export class Workers {
 
   private inTurn<A, E>(name: string, wait: Effect.Effect<A, E>): Effect.Effect<A, E> {
     const join = Effect.sync(() => {
-      const idle = cached(this.idle, name, () => ({ count: 0, turn: Semaphore.makeUnsafe(1) }))
+      const idle = this.idle.getOrInsertComputed(name, () => ({ count: 0, turn: Semaphore.makeUnsafe(1) }))
       idle.count++
       return idle
     })

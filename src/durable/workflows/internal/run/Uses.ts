@@ -8,7 +8,6 @@
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
-import { cached } from "../../../actors/internal/schemas/manifests.js"
 import { isInLoop, type Round, type Rounds, roundsAround } from "../../../actors/internal/step/Rounds.js"
 import { clockPrefix, describeKey, entryOf, isSleep, keys, quote, racePrefix, retryPrefix } from "../execution/data.js"
 import type { Bursts } from "./Bursts.js"
@@ -85,12 +84,12 @@ class Section {
   constructor(readonly label: string) {}
 
   unsettledIn(round: Round, name: string): Set<Use> {
-    return cached(cached(this.unsettled, round, () => new Map()), name, () => new Set())
+    return this.unsettled.getOrInsertComputed(round, () => new Map()).getOrInsertComputed(name, () => new Set())
   }
 
   /** Returns the uses of a name in this round, and in the last round before it that has any. */
   madeIn(round: Round, name: string): Made {
-    const names = cached(this.loops, round.loop, () => new Map<string, Made>())
+    const names = this.loops.getOrInsertComputed(round.loop, () => new Map<string, Made>())
     const last = names.get(name)
     if (last?.round === round) return last
     const { first } = round.loop
@@ -213,14 +212,14 @@ export class Uses {
 
   /** A child or a queue item has a key of the application, so a second use joins the first. It dies if their payloads differ. */
   assertSamePayload(key: string, payload: Effect.Effect<string>): Effect.Effect<void> {
-    const first = cached(this.payloads, key, () => payload)
+    const first = this.payloads.getOrInsertComputed(key, () => payload)
     if (first === payload || !this.link.history.hasPresentRules) return Effect.void
     const text = `the key of ${describeKey(key)} is used again with another payload. Give each its own idempotency key`
     return Effect.flatMap(Effect.zip(first, payload), ([a, b]) => a === b ? Effect.void : Effect.die(new Error(text)))
   }
 
   private sectionOf({ within }: Site): Section {
-    return within === undefined ? this.section : cached(this.ofActivities, within, () => new Section(""))
+    return within === undefined ? this.section : this.ofActivities.getOrInsertComputed(within, () => new Section(""))
   }
 
   /** Returns the use that this question tries again. It is `doubtful` if there may be one. */

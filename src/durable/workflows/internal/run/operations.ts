@@ -7,7 +7,6 @@ import * as Fiber from "effect/Fiber"
 import { iterationOf, repetitionsOf } from "../../../../fibers/Loops.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { briefOf } from "../../../actors/internal/errors.js"
-import { cached } from "../../../actors/internal/schemas/manifests.js"
 import {
   type AnyDeferred,
   type AnyWorkflow,
@@ -79,7 +78,7 @@ const begunClocks = new WeakMap<object, { readonly name: string; readonly use: U
 /** The latest use of each race in each run. Effect completes it through the same deferred. */
 const begunRaces = new WeakMap<Run, WeakMap<AnyDeferred, Use>>()
 
-const racesOf = (run: Run) => cached(begunRaces, run, () => new WeakMap())
+const racesOf = (run: Run) => begunRaces.getOrInsertComputed(run, () => new WeakMap())
 
 /** Returns the use that a wait belongs to. A signal has none. */
 const useOf = (scene: Scene, instance: Instance, given: AnyDeferred): Use | string | undefined => {
@@ -146,7 +145,7 @@ const resultOfSignal = (scene: Scene, key: string, turn: Turn | null): Effect.Ef
   // a replay skips the waits of a finished race, and takes their turns all the same
   if (turns.hasPassed(key)) return block()
 
-  const waits = cached(receivers, key, () => new Set())
+  const waits = receivers.getOrInsertComputed(key, () => new Set())
   const own = { within }
   waits.add(own)
   const isOwn = (wait: typeof own) => wait === own || (wait.within !== within && wait.within?.use === within?.use)

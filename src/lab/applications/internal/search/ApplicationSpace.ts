@@ -2,7 +2,6 @@
  * The states of an application, as the search of the `Checker` needs them. The fingerprint of a state is the sum of those of
  * its cells. With a symmetry it is the least such sum over all exchanges, so the search keeps the first state of each orbit.
  */
-import { cached } from "../../../../durable/actors/internal/schemas/manifests.js"
 import type { Entry } from "../../../checker/internal/search/Frontier.js"
 import type { Sink, Space } from "../../../checker/internal/space/Space.js"
 import type { Equivalence } from "./Equivalence.js"
@@ -55,12 +54,15 @@ export class ApplicationSpace implements Space {
       ? ""
       : this.equivalence?.classOf(cell, label) ?? `${worlds.cells[cell]?.slot} ${label}`
     const kind = {
-      classes: isOptional ? [] : [cached(classes, name, () => classes.size)],
+      classes: isOptional ? [] : [classes.getOrInsertComputed(name, () => classes.size)],
       postponed,
       fired,
       interrupted
     }
-    const own = cached(labels, JSON.stringify(kind), () => meanings.push({ ...kind, waived: new Set() }) - 1)
+    const own = labels.getOrInsertComputed(
+      JSON.stringify(kind),
+      () => meanings.push({ ...kind, waived: new Set() }) - 1
+    )
     const lost = symmetry.sumsOf(removed).slice()
     const sums = symmetry.sumsOf(added).map((sum, at) => sum - lost[at]!)
     return effects[number] = { label: own, sums }

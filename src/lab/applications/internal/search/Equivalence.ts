@@ -5,7 +5,6 @@
 import { createHash } from "node:crypto"
 import type { Outline } from "../../../../durable/actors/internal/attachments.js"
 import { entryOf } from "../../../../durable/actors/internal/schemas/ActorType.js"
-import { cached } from "../../../../durable/actors/internal/schemas/manifests.js"
 import { type Cells, keyOf, type Pending, type Task } from "../rules/cells.js"
 import type { Bodies } from "../tasks/Bodies.js"
 import type { World, Worlds } from "./Worlds.js"
@@ -38,7 +37,7 @@ export class Equivalence {
 
   /** Returns a state without the remains of lost runs that lead to nothing new, and its fingerprint. */
   reduce(given: World): { readonly world: World; readonly low: number; readonly high: number } {
-    const all = given.map((cell) => cached(this.summaries, cell, () => this.summaryOf(cell)))
+    const all = given.map((cell) => this.summaries.getOrInsertComputed(cell, () => this.summaryOf(cell)))
     const owners = all.filter((_, at) => this.worlds.cells[given[at]!]!.kind === "actor")
     const fencesOf = ({ actor, job, run }: Summary): number => {
       const owner = owners.find((one) => one.actor === actor)

@@ -1,5 +1,4 @@
 /** Decides the claims in one state. A claim runs once for each combination of the cells that it can see. */
-import { cached } from "../../../../durable/actors/internal/schemas/manifests.js"
 import { StateTable } from "../../../checker/internal/tables/StateTable.js"
 import type { Claim } from "../Application.js"
 import { type Cells, taskIn } from "../rules/cells.js"
@@ -48,7 +47,7 @@ export class Judge {
     const truths = this.truths.get(claim)!
     const known = truths.get(view)
     if (known !== undefined) return known
-    const viewed = cached(runner.findings.viewed, claim.name, () => new Set<string>())
+    const viewed = runner.findings.viewed.getOrInsertComputed(claim.name, () => new Set<string>())
     const results = [world, ...symmetry.exchanges.map((exchange) => exchange.world(world))].map((one) => {
       const seen = viewOf(runner.application, one.map((cell) => cells[cell]!), viewed)
       const truth = runner.pure(`the claim "${claim.name}"`, seen, (view) => truthOf(claim, view), one === world)

@@ -7,7 +7,6 @@ import type { Tagged } from "../../../../actor/internal/types.js"
 import type { Exchange, Outlines, RunOutline } from "../../../../durable/actors/internal/attachments.js"
 import * as records from "../../../../durable/actors/internal/rows/records.js"
 import type { ActorType } from "../../../../durable/actors/internal/schemas/ActorType.js"
-import { cached } from "../../../../durable/actors/internal/schemas/manifests.js"
 import type { Application } from "../Application.js"
 import { canonical, keyOf } from "../rules/cells.js"
 import type { Findings } from "./Findings.js"
@@ -68,19 +67,22 @@ export class Bodies {
   }
 
   outlineOf(input: JobInput, tape: Tape): RunOutline {
-    let prefix = cached(this.prefixes, canonical(input), (): Prefix => ({ next: new Map() }))
+    let prefix = this.prefixes.getOrInsertComputed(canonical(input), (): Prefix => ({ next: new Map() }))
     const exchanges = tape.map((entry, at) => {
       const key = typeof entry === "object" && entry.found === undefined
         ? `${entry.wait} ${entry.value}`
         : canonical(entry)
       const make = () => ({ exchange: this.exchangeOf(input, tape.slice(0, at), entry), next: new Map() })
-      return (prefix = cached(prefix.next, key, make)).exchange!
+      return (prefix = prefix.next.getOrInsertComputed(key, make)).exchange!
     })
     return this.outlines.ofRun(exchanges, this.runner.application.reusesNames)
   }
 
   read(kind: "state" | "collection" | "message", value: Packed): unknown {
-    return cached(this.values, `${kind} ${value}`, () => this.type.read(kind, unpack(this.type, value), undefined))
+    return this.values.getOrInsertComputed(
+      `${kind} ${value}`,
+      () => this.type.read(kind, unpack(this.type, value), undefined)
+    )
   }
 
   messageOf(message: Packed): Tagged {

@@ -5,7 +5,6 @@
 import * as Effect from "effect/Effect"
 import type { Code, Handlers } from "../../../../actor/declare/internal/types.js"
 import { actorKey } from "../../../../durable/actors/internal/rows/rowKeys.js"
-import { cached } from "../../../../durable/actors/internal/schemas/manifests.js"
 import { opaque, type Variables } from "../variables/Variables.js"
 import type { Address } from "./Task.js"
 
@@ -33,7 +32,7 @@ export class ReusedHandlers {
 
   of({ id, type }: Address, { handlers }: Code): Code["handlers"] {
     if (typeof handlers !== "function") return handlers
-    return cached(this.known, actorKey(type, id), () => {
+    return this.known.getOrInsertComputed(actorKey(type, id), () => {
       let present: Parameters<typeof handlers>[0]
       let made: Handlers | undefined
       return (self) => {

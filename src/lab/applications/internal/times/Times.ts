@@ -5,7 +5,6 @@
  * will matter later.
  */
 import { inspect } from "node:util"
-import { cached } from "../../../../durable/actors/internal/schemas/manifests.js"
 import { type Application, Restart, startTime } from "../Application.js"
 import { type Cases, codeOfDate } from "../tasks/Cases.js"
 import { type Performed, placeOf, type Setup } from "../tasks/perform.js"
@@ -47,7 +46,7 @@ const maxEdges = 32
 const maxMovedStamps = 4
 
 const memoized = <A>(f: (time: number) => A, known = new Map<number, A>()) => (time: number): A =>
-  cached(known, time, () => f(time))
+  known.getOrInsertComputed(time, () => f(time))
 
 /** The sort keys of an index can hide times, so it matters how many a query has found. */
 const outlineOf = (tape: Tape): string => tape.map((one) => Object.keys(Object(one).found ?? {}).length).join()
@@ -66,11 +65,11 @@ export class Times {
   constructor(private readonly laboratory: Laboratory) {}
 
   private knowledgeOf(place: string) {
-    return cached(
-      this.places,
-      place,
-      () => ({ finder: new Boundaries(), offsets: new Set<number>(), situations: new Set<string>() })
-    )
+    return this.places.getOrInsertComputed(place, () => ({
+      finder: new Boundaries(),
+      offsets: new Set<number>(),
+      situations: new Set<string>()
+    }))
   }
 
   private isNew(place: string, situation: string): boolean {
@@ -151,7 +150,7 @@ export class Times {
 
   /** Examines a task that reads the clock after this tape. */
   useOf(input: Input, tape: Tape, now: number): Use {
-    return cached(this.uses, JSON.stringify([input, tape, now]), () => {
+    return this.uses.getOrInsertComputed(JSON.stringify([input, tape, now]), () => {
       const [place, reads, runs] = [placeOf(input), this.readsIn(input, tape), new Map<number, Performed>()]
       const { finder, offsets } = this.knowledgeOf(place)
       const stamps = [...this.survey(input, tape).stamps, ...reads.map((at) => Number(tape[at]))]
