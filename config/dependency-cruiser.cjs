@@ -259,16 +259,11 @@ const pure = "^src/(core|protocols|lab/(model|simulation|checker|consistency|cat
 /** The simulator can run in worker threads of Node. Only the files that start there may import modules of Node. */
 const pureExceptions = "^src/lab/simulation/worker/"
 
-/** Patterns for these modules of effect, by name and by the path of the resolved file. */
-const effectModules = (names) => [`(^|/)effect/(${names})$`, `/effect/dist/(${names})\\.`]
-const fiberInternals = [
-  ...effectModules("Fiber|Scheduler"),
-  "(^|/)effect/(dist/)?internal/"
-]
+const fiberInternals = ["(^|/)effect/Scheduler$", "/effect/dist/Scheduler\\.", "(^|/)effect/(dist/)?internal/"]
 
-/** The files that may use fiber internals: two of the actors, one of the client, the runtime of `lab/testing`, and its reports. */
+/** The files that may use the scheduler of fibers and the internal modules of Effect. */
 const fiberOwners =
-  "^src/(fibers/|time/|actor/internal/(fiber|actorFiber)\\.ts|server/client/internal/callers\\.ts|lab/testing/internal/|lab/story/values\\.ts)"
+  "^src/(fibers/|time/|actor/internal/fiber\\.ts|durable/workflows/internal/effectWorkflows\\.ts|lab/testing/internal/)"
 
 /** `it.check` runs a check of actors, which builds on the rest of `lab/testing`. */
 const vitest = "^src/lab/testing/Vitest\\.ts$"
@@ -423,8 +418,7 @@ module.exports = {
     },
     {
       name: "fiber-internals",
-      comment:
-        "Only actor/internal/fiber.ts and actorFiber.ts, client/internal/callers.ts and the deterministic runtime in lab/testing import fiber internals of Effect.",
+      comment: "Use the functions of src/fibers instead of the scheduler and the internal modules of Effect.",
       severity: "error",
       from: { path: "^src/", pathNot: fiberOwners },
       to: { path: fiberInternals }
@@ -434,7 +428,7 @@ module.exports = {
       comment: "Write import * as Effect from \"effect/Effect\", so that the imports show which modules a file uses.",
       severity: "error",
       from: { path: "^src/" },
-      to: { path: ["^effect$", "/effect/dist/(.+/)?index\\.", "/effect/src/index\\.ts$"] }
+      to: { path: ["^effect$", "/effect/dist/.*index\\.", "/effect/src/index\\.ts$"] }
     },
     {
       name: "no-circles",
@@ -467,7 +461,6 @@ module.exports = {
     }
   ],
   options: {
-    exclude: { path: "^src/old/" },
     doNotFollow: { path: "node_modules" },
     tsPreCompilationDeps: true,
     combinedDependencies: false,
