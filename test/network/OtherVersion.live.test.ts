@@ -7,6 +7,7 @@ import { createHmac } from "node:crypto"
 import { foundationOf } from "../../src/cluster/internal/foundation.js"
 import type { Plan } from "../../src/cluster/internal/settings/plan.js"
 import { frame } from "../../src/network/internal/tcp/frame.js"
+import { ownVersion } from "../../src/network/internal/version.js"
 import { logged } from "./logged.js"
 import { a, at, b, freePort, serviceOf, tcp, text, until } from "./support.js"
 import { createServer, hello, identity, listener, quick, raw } from "./tcpSupport.js"
@@ -42,7 +43,7 @@ describe("a node of another version", () => {
     Effect.gen(function*() {
       const lines: Array<string> = []
       const { network, port } = yield* Effect.provide(listener(), logged(lines))
-      for (const bytes of [helloOf(3), helloOf(7), helloOf(9), helloOf(3, "other")]) {
+      for (const bytes of [helloOf(3), helloOf(ownVersion - 1), helloOf(ownVersion + 1), helloOf(3, "other")]) {
         assert.deepStrictEqual(yield* raw(port, bytes), Buffer.from(refusal))
       }
       assert.strictEqual((yield* network.stats).dropped["wrong-version"], 4)

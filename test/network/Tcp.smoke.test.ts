@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
+import { ownVersion } from "synod/network/internal/version"
 import * as Codec from "../../src/network/Codec.js"
 import { frame, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
@@ -28,7 +29,7 @@ const listener = (options: Partial<Network.TcpOptions> = {}) =>
 
 describe("law 53: layerTcp handshake", () => {
   const version = hello({}).slice()
-  version[6] = 9
+  version[6] = ownVersion + 1
   const abuses: Record<string, readonly [Network.DropReason, ReadonlyArray<Uint8Array>]> = {
     "a wrong secret": ["wrong-secret", [frame(hello({ secret: "guess-0123456789abcdef" }))]],
     "a wrong cluster": ["wrong-cluster", [frame(hello({ cluster: "other" }))]],

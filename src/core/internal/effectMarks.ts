@@ -25,15 +25,8 @@ export const isHashed = marked("HashMap", "HashSet", "MutableHashMap", "MutableH
 /** Whether an object is a collection whose members have an order. */
 export const isSequence = marked("Chunk", "Trie")
 
-/** Whether an object is a collection with an `Order` of its own. */
-export const isSorted = marked("SortedSet", "SortedMap")
-
 /** Whether some fields of an object are caches, while its text has all its content. */
 export const hasCaches = marked("BigDecimal", "DateTime")
 
 /** Whether an object is iterable only for the sake of `yield*`. */
 export const isYieldable = marked("Effect", "Option", "Result")
-
-/** Whether a key has a mark or a cached hash. No string does: Effect 4 keeps the value of an `Exit` under such a key. */
-export const isBookkeeping = (key: string | symbol): boolean =>
-  typeof key === "symbol" && key.description?.startsWith("effect/") === true

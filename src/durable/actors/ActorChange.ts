@@ -27,7 +27,6 @@
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { Edition } from "../../network/codec/description/editions.js"
-import { edition } from "../../network/codec/tree/Schemas.js"
 import { InvalidDescription } from "../../network/SchemaChange.js"
 import {
   type Difference,
@@ -98,7 +97,7 @@ const Stored = Schema.Struct({
  */
 export const describe = (types: ReadonlyArray<Type<never>>): Description => ({
   synod: "actors/1",
-  effect: edition,
+  effect: 4,
   types: types.toSorted((a, b) => a.name < b.name ? -1 : 1).map(({ declared, name }) => ({
     name,
     jobs: typeOf(declared).jobs,

@@ -47,6 +47,3 @@ export const fromText = <A, R>(
     ),
     encode: SchemaGetter.transform(encode)
   }))
-
-/** The major version of Effect. */
-export const edition: 3 | 4 = 4

@@ -152,8 +152,8 @@ describe("leases", () => {
       const read = (level: "lease" | "linearizable") =>
         Effect.result(replica.read((store) => store.get("x"), { level, timeout: 60 }))
       expect(yield* read("lease")).toEqual(Result.succeed("1"))
-      expect(yield* read("linearizable")).toMatchObject({ left: { _tag: "Unavailable" } })
+      expect(yield* read("linearizable")).toMatchObject({ failure: { _tag: "Unavailable" } })
       yield* Effect.sleep(300)
-      expect(yield* read("lease")).toMatchObject({ left: { _tag: "Unavailable" } })
+      expect(yield* read("lease")).toMatchObject({ failure: { _tag: "Unavailable" } })
     })))
 })

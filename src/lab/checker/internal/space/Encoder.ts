@@ -20,9 +20,9 @@ const mostLayouts = 1 << 12
 
 const typeOf = (value: object): string => Marks.isRedacted(value) ? "Redacted" : value.constructor?.name ?? ""
 
-/** Returns the keys that have the data of an object, without the caches and marks of Effect. */
+/** Returns the keys that have the data of an object. */
 export const dataKeys = (value: object): Array<string | symbol> =>
-  Reflect.ownKeys(value).filter((key) => !Marks.isBookkeeping(key) && (key !== "stack" || !(value instanceof Error)))
+  Reflect.ownKeys(value).filter((key) => key !== "stack" || !(value instanceof Error))
 
 const isIndex = (key: string): boolean => String(Number(key) >>> 0) === key
 
@@ -58,7 +58,6 @@ export class Encoder {
   private readonly names = new Map<object | null, { readonly name: string; readonly isPrivate: boolean }>()
   private readonly identities = new WeakMap<object, number>()
   private objects = 0
-  private firstOrder: object | undefined = undefined
   private readonly root: Layout = { longer: new Map(), form: 0, fields: undefined }
   private layouts = 0
   private digest = new Digest()
@@ -139,7 +138,6 @@ export class Encoder {
     const { isPrivate, name } = this.classOf(value)
     const items = () => Array.from(value as Iterable<unknown>, this.write)
     if (Marks.isHashed(value)) return name + this.members(items())
-    if (Marks.isSorted(value)) this.noteOrder(value)
     if (Marks.isSequence(value) || Array.isArray(value)) return `${name}[${items().join()}]`
     if (Marks.hasCaches(value)) return `${name}(${String(value)})`
     const fields = value as Fields
@@ -171,15 +169,6 @@ export class Encoder {
     for (let i = 0; i < items.length; i++) text += (i === 0 ? "" : ",") + (i in items ? this.write(items[i]) : "")
     const named = namedKeys(items)
     return named === undefined ? `${text}]` : `${text}]${this.record(items as unknown as Fields, named, false)}`
-  }
-
-  /** The `Order` of a sorted collection is a function, so only its identity can be compared. */
-  private noteOrder(value: object): void {
-    const tree = (Reflect.get(value, "keyTree") ?? Reflect.get(value, "tree")) as Fields | undefined
-    const order = (tree?.["_ord"] ?? value) as object
-    if (!this.identities.has(order)) this.identities.set(order, this.objects++)
-    if (order !== (this.firstOrder ??= order)) this.hidden ??= "sorted collection's Order"
-    this.digest.int(this.identities.get(order)!)
   }
 
   private members(texts: ReadonlyArray<string>): string {

@@ -35,7 +35,9 @@ for (const foundation of ["Raft", "Multi-Paxos", "a shared log"]) {
     const answers = new Map()
     const call = (key) =>
       Effect.flatMap(Random.choice(names), (node) => Effect.exit(at(node).propose(key, { timeout: 500 }))).pipe(
-        Effect.tap((exit) => answers.set(key, Exit.isSuccess(exit) ? "executed" : Cause.squash(exit.cause)._tag))
+        Effect.tap((exit) =>
+          Effect.sync(() => answers.set(key, Exit.isSuccess(exit) ? "executed" : Cause.squash(exit.cause)._tag))
+        )
       )
     const load = yield* Effect.forkChild(
       Effect.forever(Effect.delay(Effect.suspend(() => call(`key${answers.size}`)), 100))
