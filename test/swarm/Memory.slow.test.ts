@@ -26,7 +26,7 @@ it("the connections of killed servers do not outlive their runs", async () => {
   const runs: Array<WeakRef<object>> = []
   const workload: Workload = {
     ...http,
-    draw: (run, use) => Effect.tap(http.draw(run, use), () => runs.push(new WeakRef(run)))
+    draw: (run, use) => Effect.tap(http.draw(run, use), Effect.sync(() => runs.push(new WeakRef(run))))
   }
   for (let seed = 1; runs.length < sized(4, 8); seed++) {
     await Effect.runPromise(runRange({ from: seed, to: seed }, { workloads: [workload] }))
