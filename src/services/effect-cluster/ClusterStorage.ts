@@ -120,7 +120,7 @@ export const layerRunnersConfig = (
  *
  * @example
  * ```ts
- * import { RunnerStorage, ShardingConfig } from "effect/cluster"
+ * import { RunnerStorage } from "effect/cluster"
  * import { Layer } from "effect"
  * import * as ClusterStorage from "synod/services/ClusterStorage"
  *

@@ -26,7 +26,7 @@ const shardId = ShardId.make("default", 1)
 const address = new EntityAddress({ shardId, entityType: EntityType.make("type"), entityId: EntityId.make("id") })
 const request = { _tag: "IncomingRequest", envelope: { requestId: 1n, address } } as never
 const slowToRegister = Effect.map(
-  MessageStorage.make({ ...MessageStorage.noop, saveReply: Effect.succeed }),
+  MessageStorage.make({ ...MessageStorage.noop, saveReply: (reply) => Effect.succeed(reply) }),
   (storage): typeof storage => ({
     ...storage,
     registerReplyHandler: (message) => Effect.andThen(someTurns, storage.registerReplyHandler(message))

@@ -189,7 +189,7 @@ export const execute = <E>(
     const awaited = new Set<string>()
     const record = (effect: string) => void (effects[effect] = (effects[effect] ?? 0) + 1)
     const application = applicationOf(plan, record, (id, index) => awaited.add(`${id} ${index}`))
-    const runner = yield* Layer.build(Layer.provideMerge(application, nodeOf(storageAt("runner"), 1)))
+    yield* Layer.build(Layer.provideMerge(application, nodeOf(storageAt("runner"), 1)))
     const client = yield* Layer.build(nodeOf(storageAt("client")))
 
     const until = (isTrue: () => boolean) => Effect.repeat(Effect.sleep(50), { until: isTrue })

@@ -2,7 +2,7 @@
  * The durable messages of an Effect cluster, as a replicated state machine.
  *
  * A request is unfinished until it has its final reply. Finished requests are kept for callers that repeat them with
- * the same primary key, as long as `clusterEviction` allows.
+ * the same primary key, as long as `eviction.ts` allows.
  *
  * Stored logs must replay with their old results. So the machine has the rules of format 2 (release 0.2.0) until the
  * command `Upgrade`, and those of format 3 until the first `Tick`. Until `KeepKeys`, it may drop a primary key after an
