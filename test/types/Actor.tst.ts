@@ -3,7 +3,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
-import * as Ref from "effect/Ref"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
@@ -205,16 +204,16 @@ describe("a behaviour's E and R", () => {
 
 describe("a state", () => {
   const make = <I>(initial: () => I) => ({ messages: [Close], initial }) as const
-  test("is not an Effect: an Option, Either or Exit would be run, not stored", () => {
-    expect(Actor.make).type.toBeCallableWith("x", make(() => ({ found: Option.some(1) })))
-    expect(Actor.make).type.not.toBeCallableWith("x", make(() => Option.some(1)))
-    expect(Actor.make).type.not.toBeCallableWith("x", make(() => Result.succeed(1)))
+  test("is not an Effect: an Exit would be run, not stored", () => {
+    expect(Actor.make).type.toBeCallableWith("x", make(() => ({ found: Exit.succeed(1) })))
+    expect(Actor.make).type.toBeCallableWith("x", make(() => Option.some(1)))
+    expect(Actor.make).type.toBeCallableWith("x", make(() => Result.succeed(1)))
     expect(Actor.make).type.not.toBeCallableWith("x", make(() => Exit.succeed(1)))
   })
   test("also where it is one of several, or what an Effect makes", () => {
-    expect(Actor.make).type.not.toBeCallableWith("x", make((): number | Option.Option<number> => 1))
-    expect(Actor.make).type.not.toBeCallableWith("x", make(() => Effect.succeed(Option.some(1))))
-    expect(Actor.make).type.not.toBeCallableWith("x", make(() => Ref.make(1)))
+    expect(Actor.make).type.not.toBeCallableWith("x", make((): number | Exit.Exit<number> => 1))
+    expect(Actor.make).type.not.toBeCallableWith("x", make(() => Effect.succeed(Exit.succeed(1))))
+    expect(Actor.make).type.not.toBeCallableWith("x", make(() => Effect.cached(Effect.succeed(1))))
   })
   test("may be any value, or an Effect of one that may fail or never succeed", () => {
     expect(Actor.make).type.toBeCallableWith("x", make((): number | undefined => 1))

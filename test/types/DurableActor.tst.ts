@@ -1,6 +1,7 @@
 /** The inferred types of durable actors. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import type * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
@@ -53,8 +54,8 @@ test("a ref accepts the public messages, and an ask has the types of its request
 })
 
 test("a state is not an Effect, because a handler that returns it would be run", () => {
-  const state = Schema.Option(Schema.Int)
-  const initial = () => Option.some(1)
+  const state = Schema.Exit(Schema.Int, Schema.Never, Schema.Never)
+  const initial = (): Exit.Exit<number> => Exit.succeed(1)
   expect(DurableActor.make).type.not.toBeCallableWith("x", { messages: [Add], state, initial })
   const inField = { state: Schema.Struct({ found: state }), initial: () => ({ found: initial() }) }
   expect(DurableActor.make).type.toBeCallableWith("x", { messages: [Add], ...inField })
