@@ -37,7 +37,7 @@ const runReadme = async (folder) => {
 
 export const fromEachSource = async (tarball, parent) => {
   const repository = `git+${pathToFileURL(await copyCheckout(join(parent, "repository")))}`
-  const variables = { ...await withPnpm(parent), npm_config_ignore_scripts: "false" }
+  const variables = { ...await withPnpm(parent), npm_config_ignore_scripts: "false", npm_config_prefer_offline: "true" }
   const forTests = "@effect/vitest vitest"
   // pnpm hides the peers of a dependency from the program, and runs only the scripts that the project allows
   const allowed = `--allow-build="synod@${repository}" --config.strict-dep-builds=false`
@@ -51,6 +51,6 @@ export const fromEachSource = async (tarball, parent) => {
     const folder = emptyProject(join(parent, name))
     await shell(command, folder, variables)
     await runReadme(folder)
+    console.log(`${name}: ok`)
   }
-  return Object.keys(ways).join(", ")
 }
