@@ -706,7 +706,11 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
 
   private escape(): void {
+    // a fiber runs on the stack of the code that wakes it, so the default limit would cut off that code
+    const { stackTraceLimit } = Error
+    Error.stackTraceLimit = 24
     this.wokenBy ??= new Error("woken by").stack
+    Error.stackTraceLimit = stackTraceLimit
   }
 
   private end(exit: Exit.Exit<A, E | SimulationError>): void {
