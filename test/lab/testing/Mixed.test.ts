@@ -45,12 +45,12 @@ const join = (node: string, receive: (sentAt: number) => void = () => {}) =>
     }))
 
 describe("the strategy random", () => {
-  // a digest of the hashes of the seeds 1 to 20, which change only with a release of Effect
+  // a digest of the hashes of the seeds 1 to 20, which change with the number of operations that Effect and Synod need
   const released = {
-    chain: "cd010263a46006f7",
-    mirrors: "9068139317711aa8",
-    retries: "21b95fc800c2cd85",
-    backup: "536de5d23c526819"
+    chain: "dbbac8edca6eb0f8",
+    mirrors: "9e32a4b29a7fa802",
+    retries: "248553652a249c94",
+    backup: "7bda6b25963a61ff"
   }
 
   it.each(["chain", "mirrors", "retries", "backup"] as const)(
