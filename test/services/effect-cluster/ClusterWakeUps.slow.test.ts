@@ -27,7 +27,7 @@ const address = new EntityAddress({ shardId, entityType: EntityType.make("type")
 const request = { _tag: "IncomingRequest", envelope: { requestId: 1n, address } } as never
 const slowToRegister = Effect.map(
   MessageStorage.make({ ...MessageStorage.noop, saveReply: (reply) => Effect.succeed(reply) }),
-  (storage): typeof storage => ({
+  (storage): MessageStorage.MessageStorage["Service"] => ({
     ...storage,
     registerReplyHandler: (message) => Effect.andThen(someTurns, storage.registerReplyHandler(message))
   })

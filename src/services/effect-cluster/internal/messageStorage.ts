@@ -284,32 +284,21 @@ const readdressed = ({ deliverAt, envelope, primaryKey }: Saving, address: Envel
   deliverAt
 })
 
-const encodedOf = (
+const whole = (storing: Effect.Effect<Result, PersistenceError>) =>
+  Effect.tap(
+    storing,
+    ({ _tag }) => _tag === "Incomplete" ? fail("storing the parts of the message took too long") : Effect.void
+  )
+
+const envelopeSaver = (
   replica: Proposals.Messages,
   { maxBytes, propose, store }: Proposals.Proposals,
   executions: Executions<unknown>,
   ids: Generator["Service"],
-  now: () => number
-): Encoded => {
-  const deliveries = new Deliveries()
-  const missingRequests = new MissingRequests(ids, now)
-
-  const proposal = (command: Command) =>
-    command._tag === "Submit" || command._tag === "Reply" ? store(command) : propose(command)
-  const whole = (storing: Effect.Effect<Result, PersistenceError>) =>
-    Effect.tap(
-      storing,
-      ({ _tag }) => _tag === "Incomplete" ? fail("storing the parts of the message took too long") : Effect.void
-    )
-  const read = <A>(f: (state: State) => A) => refail(replica.read(f))
-  const repliesOf = (ids: ReadonlyArray<string>, isWanted: (reply: Request["replies"][number]) => boolean) =>
-    Effect.map(read(({ requests }) => ids.map((id) => requests.get(id))), (found) => ({
-      replies: found.flatMap((one) =>
-        one?.replies.filter(isWanted).map(({ body }) => readReply(body, one.address)) ?? []
-      ),
-      missing: ids.filter((_, index) => found[index] === undefined)
-    }))
-
+  missingRequests: MissingRequests
+): Encoded["saveEnvelope"] => {
+  const proposal = (command: CommandOf<"Submit" | "Control">) =>
+    command._tag === "Submit" ? store(command) : propose(command)
   // Effect repeats a signal for ever after an error. So the refusals that time does not end are defects.
   const earlierOf = (envelope: Envelope) =>
     Effect.catchIf(
@@ -326,7 +315,7 @@ const encodedOf = (
       ),
       (result) =>
         result._tag === "TooManySignals"
-          ? Effect.flatMap(read(tooManySignals), (why) => Effect.orDie(fail(why)))
+          ? Effect.flatMap(refail(replica.read(tooManySignals)), (why) => Effect.orDie(fail(why)))
           : savedOf(saving, result, maxBytes, missingRequests)
     )
   const copySignal = (signal: RequestEnvelope, address: Envelope["address"]) =>
@@ -340,14 +329,37 @@ const encodedOf = (
       deliverAt: null
     })
 
+  return (saving) =>
+    Effect.flatMap(earlierOf(saving.envelope), (earlier) => {
+      if (earlier._tag === "Stored") return save(readdressed(saving, earlier.address))
+      if (earlier._tag === "Evicted") return savedOf(saving, earlier, maxBytes, missingRequests)
+      const copies = Effect.forEach(earlier.signals, (signal) => copySignal(signal, saving.envelope.address))
+      return Effect.andThen(copies, save(saving))
+    })
+}
+
+const encodedOf = (
+  replica: Proposals.Messages,
+  proposals: Proposals.Proposals,
+  executions: Executions<unknown>,
+  ids: Generator["Service"],
+  now: () => number
+): Encoded => {
+  const { maxBytes, propose, store } = proposals
+  const deliveries = new Deliveries()
+  const missingRequests = new MissingRequests(ids, now)
+
+  const read = <A>(f: (state: State) => A) => refail(replica.read(f))
+  const repliesOf = (ids: ReadonlyArray<string>, isWanted: (reply: Request["replies"][number]) => boolean) =>
+    Effect.map(read(({ requests }) => ids.map((id) => requests.get(id))), (found) => ({
+      replies: found.flatMap((one) =>
+        one?.replies.filter(isWanted).map(({ body }) => readReply(body, one.address)) ?? []
+      ),
+      missing: ids.filter((_, index) => found[index] === undefined)
+    }))
+
   return {
-    saveEnvelope: (saving) =>
-      Effect.flatMap(earlierOf(saving.envelope), (earlier) => {
-        if (earlier._tag === "Stored") return save(readdressed(saving, earlier.address))
-        if (earlier._tag === "Evicted") return savedOf(saving, earlier, maxBytes, missingRequests)
-        const copies = Effect.forEach(earlier.signals, (signal) => copySignal(signal, saving.envelope.address))
-        return Effect.andThen(copies, save(saving))
-      }),
+    saveEnvelope: envelopeSaver(replica, proposals, executions, ids, missingRequests),
     saveReply: (reply) =>
       Effect.flatMap(
         whole(PersistenceError.refail(store({

@@ -16,8 +16,8 @@ import type { StartError } from "../../consensus/ReplicatedStateMachine.js"
 import { Consensus } from "../../consensus/ReplicatedStateMachine.js"
 import { runnersMachine } from "./codecs.js"
 import { redirect, remoteCallsOf } from "./departure.js"
-import type { Command, Result, State } from "./runners.js"
-import { maxRunners, registered, Watch } from "./runners.js"
+import type { Command, State } from "./runners.js"
+import { maxRunners, registered, Strays, Watch } from "./runners.js"
 
 /** How often the end of a lease is checked during it. */
 const looksPerLease = 20
@@ -54,24 +54,11 @@ export const make = (
         })
       }).pipe(PersistenceError.refail)
 
-    // A refresh renews all locks of a runner, also those of an earlier process or of an `acquire` that has timed out. So
-    // a lock that the runner has not named for a whole lease is released, unless it was acquired again.
-    let strays = new Map<string, { readonly release: Command; readonly since: number }>()
-    const noteStrays = (address: string, named: ReadonlyArray<string>, { revision, shards }: Result) => {
-      const unnamed = new Set(shards).difference(new Set(named))
-      strays = new Map(Array.from(unnamed, (shard) => [
-        shard,
-        strays.get(shard) ?? { release: { _tag: "Release", address, shard, known: revision }, since: now() }
-      ]))
-    }
-
+    const strays = new Strays()
     const watch = new Watch()
     const look = Effect.gen(function*() {
-      const releases = [...strays].filter(([, { since }]) => now() - since >= lease)
-      for (const [shard] of releases) strays.delete(shard)
-      yield* Effect.forEach(releases, ([, { release }]) => replica.propose(release, { timeout: interval }), {
-        concurrency: "unbounded"
-      })
+      const release = (command: Command) => replica.propose(command, { timeout: interval })
+      yield* Effect.forEach(strays.take(now() - lease), release, { concurrency: "unbounded" })
 
       const overdue = yield* replica.read((state) => watch.look(state, now()), { level: "stale" })
       if (overdue.length === 0 || (yield* replica.status).role !== "leader") return
@@ -115,7 +102,7 @@ export const make = (
           return PersistenceError.refail(replica.read(heldIn, { timeout: interval }))
         }
         return Effect.map(propose(() => ({ _tag: "Refresh", address, lease }), interval), (result) => {
-          noteStrays(address, shards, result)
+          strays.note(address, shards, result, now())
           return [...new Set(shards).intersection(new Set(result.shards))]
         })
       },

@@ -233,3 +233,26 @@ export class Watch {
     return overdue
   }
 }
+
+/**
+ * The locks that a runner holds and does not name in its refreshes: those of an earlier process, or of an `Acquire` that
+ * has timed out. A refresh renews all locks of its runner, so these must be released.
+ */
+export class Strays {
+  private found = new Map<string, { readonly release: Command; readonly since: number }>()
+
+  note(address: string, named: ReadonlyArray<string>, { revision, shards }: Result, now: number): void {
+    const unnamed = new Set(shards).difference(new Set(named))
+    this.found = new Map(Array.from(unnamed, (shard) => [
+      shard,
+      this.found.get(shard) ?? { release: { _tag: "Release", address, shard, known: revision }, since: now }
+    ]))
+  }
+
+  /** The commands that release those which were found until a time, unless they were acquired again. */
+  take(until: number): ReadonlyArray<Command> {
+    const due = [...this.found].filter(([, { since }]) => since <= until)
+    for (const [shard] of due) this.found.delete(shard)
+    return due.map(([, { release }]) => release)
+  }
+}
