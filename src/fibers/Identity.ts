@@ -1,7 +1,7 @@
 import * as Equal from "effect/Equal"
 import * as Hash from "effect/Hash"
 
-/** Effect 4 would compare and hash everything that an instance can reach. */
+/** Makes the instances of a class equal only to themselves. Effect would compare and hash everything that they can reach. */
 export const compareByIdentity = (prototype: object): void => {
   Object.assign(prototype, {
     [Equal.symbol](that: unknown): boolean {

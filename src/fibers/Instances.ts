@@ -1,10 +1,14 @@
-/** @internal */
+/**
+ * Instances of layers. Effect reuses those of an enclosing program, which would let two nodes share their state.
+ *
+ * @internal
+ */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 
-/** Effect 4 reuses the instances of an enclosing program by their layer. So each foundation gets a layer of its own. */
+/** Gives a layer one instance for each instance of the service `foundation`. */
 export const onEach = <I, S extends object, A, E, R>(
   foundation: Context.Key<I, S>,
   layer: Layer.Layer<A, E, R>

@@ -1,4 +1,4 @@
-/** Changes the services, the Tracer and the Scheduler of a fiber at once. Effect 4 keeps all three in another way. */
+/** Changes the services, the Tracer and the Scheduler of a fiber at once. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -56,10 +56,7 @@ export interface Surroundings {
   readonly onResume?: (fiber: unknown) => void
 }
 
-/**
- * If one fiber only hands over to the next, as at a fork or a join, that one follows at once. A trip
- * through the queues of the node would cost more than the task.
- */
+/** A Scheduler that counts its tasks. */
 const counted = (parent: Fiber.Fiber<unknown, unknown>, tasks: TaskCounts): Scheduler.Scheduler => {
   const inner = parent.cache.scheduler
   const isDefault = hasDefaultScheduler(parent)
@@ -84,7 +81,7 @@ const counted = (parent: Fiber.Fiber<unknown, unknown>, tasks: TaskCounts): Sche
   }
 }
 
-/** A fiber continues on the stack of the code that resumes it, so it must yield before its first operation. */
+/** A Scheduler that obeys a gate. A fiber continues on the stack of the code that resumes it, so it must yield before its first operation. */
 const paced = (parent: Fiber.Fiber<unknown, unknown>, gate: Gate): Scheduler.Scheduler => {
   const inner = parent.cache.scheduler
   const isDefault = hasDefaultScheduler(parent)
@@ -102,7 +99,7 @@ const paced = (parent: Fiber.Fiber<unknown, unknown>, gate: Gate): Scheduler.Sch
   }
 }
 
-/** A fiber counts its operations anew each time that it continues after a wait. */
+/** A Scheduler that reports resumptions. A fiber counts its operations anew each time that it continues after a wait. */
 const watched = (parent: Fiber.Fiber<unknown, unknown>, onResume: (fiber: unknown) => void): Scheduler.Scheduler => {
   const inner = parent.cache.scheduler
   const isDefault = hasDefaultScheduler(parent)
@@ -140,7 +137,7 @@ export const replaceService = <I, S>(fiber: Fiber.Fiber<unknown, unknown>, tag: 
 
 /**
  * The fiber keeps the surroundings until it ends, and so do those that it forks. The operators of Effect would copy all its
- * FiberRefs twice for each of them, which costs more than most handlers.
+ * context twice for each of them, which costs more than most handlers.
  */
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,

@@ -1,4 +1,4 @@
-/** What the deterministic runtime takes over from the adapters. It sets these when it first runs. */
+/** What the deterministic runtime takes over from this folder. It sets these when it first runs. */
 import type * as Cause from "effect/Cause"
 import type * as Fiber from "effect/Fiber"
 

@@ -1,6 +1,6 @@
 /**
- * Effect 4 runs a fiber on the stack of the code that resumes or interrupts it, which may be in the middle of a
- * protocol's step. These functions let the fiber continue in a task of its own, as Effect 3 does.
+ * Effect runs a fiber on the stack of the code that resumes or interrupts it, which may be in the middle of a
+ * protocol's step. These functions let the fiber continue in a task of its own.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -30,16 +30,16 @@ export interface InternalFiber extends AnyFiber {
   readonly _deferredInterrupt: boolean
 }
 
-// `actor/internal/effectVersion` checks these parts when it loads
+// `fibers/effectVersion` checks these parts when it loads
 export const internals = (fiber: AnyFiber) => fiber as InternalFiber
 
-/** After this number of rounds of microtasks in a row, timers and sockets get a turn. Effect 3 has the same limit. */
+/** After this number of rounds of microtasks in a row, timers and sockets get a turn. */
 const maxRounds = 2_048
 
 /** The original timer. A test or a simulation may replace the global one, and the queue must outlive both. */
 export const nextTurn: (run: () => void) => void = globalThis.setImmediate ?? globalThis.setTimeout
 
-/** One queue of microtasks for all fibers. With the `setImmediate` of Effect 4, an ask takes twice the time. */
+/** One queue of microtasks for all fibers. With the `setImmediate` of Effect, an ask takes twice the time. */
 class Microtasks implements Scheduler.SchedulerDispatcher {
   private tasks: Array<() => void> = []
   private isScheduled = false

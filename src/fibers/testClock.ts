@@ -1,6 +1,6 @@
 /**
- * After it wakes a fiber, the TestClock of Effect 4 waits only for the tasks that this fiber causes directly. Actors,
- * networks and disks continue in microtasks, so the time would run ahead of them. That of Effect 3 waits for all fibers.
+ * After it wakes a fiber, the TestClock waits only for the tasks that this fiber causes directly. Actors,
+ * networks and disks continue in microtasks, so the time would run ahead of them.
  */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

@@ -1,10 +1,10 @@
 /** The check of a minor version of Effect that Synod was not tested with. `verify.mjs versions` runs it in the package. */
 import { expect, it, onTestFinished, vi } from "@effect/vitest"
 import { Effect, Exit, Logger } from "effect"
-import { installCommand, testedMinor } from "synod/actor/internal/effectParts"
 import { findDifferences, questions } from "synod/actor/internal/knownAnswers"
 import { makeCheck } from "synod/actor/internal/untestedEffect"
 import { executionIdOf } from "synod/durable/workflows/internal/execution/ids"
+import { installCommand, testedMinor } from "synod/fibers/effectParts"
 
 /** Runs one check for three stores at once, and then for a fourth. */
 const open = async (version: string, find: () => Promise<ReadonlyArray<string>>) => {

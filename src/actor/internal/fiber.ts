@@ -6,10 +6,10 @@ import * as Fiber from "effect/Fiber"
 import * as Scope from "effect/Scope"
 import type * as Tracer from "effect/Tracer"
 import * as AsyncContext from "../../fibers/AsyncContext.js"
+import { assertInstalled } from "../../fibers/effectVersion.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as Requests from "../../fibers/Requests.js"
 import { hasDefaultScheduler, internals, interrupt, later, microtasks, schedule } from "../../fibers/resumption.js"
-import { assertInstalled } from "./effectVersion.js"
 
 assertInstalled()
 

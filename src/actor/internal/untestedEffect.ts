@@ -3,7 +3,7 @@
  * database or port. A simulation must not reach it, because it waits for an import.
  */
 import * as Effect from "effect/Effect"
-import { getCurrentVersion, installCommand, testedMinor } from "./effectParts.js"
+import { getCurrentVersion, installCommand, testedMinor } from "../../fibers/effectParts.js"
 
 /** Makes a check that calls `findDifferences` at most once, and never on the tested minor version. */
 export const makeCheck = (

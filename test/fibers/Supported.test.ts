@@ -2,8 +2,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
-import { fiberParts, installCommand, programParts, supportedRange } from "../../src/actor/internal/effectParts.js"
-import { assertInstalled, assertSupported } from "../../src/actor/internal/effectVersion.js"
+import { fiberParts, installCommand, programParts, supportedRange } from "../../src/fibers/effectParts.js"
+import { assertInstalled, assertSupported } from "../../src/fibers/effectVersion.js"
 
 const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"))
 

@@ -1,5 +1,5 @@
 /**
- * Refuses a version of Effect whose fibers are built differently from what `fiber.ts` uses. Without this check such a
+ * Refuses a version of Effect whose fibers are built differently from what Synod uses. Without this check such a
  * version fails later, in the middle of a message.
  */
 import * as Effect from "effect/Effect"

@@ -1,4 +1,5 @@
 /** The private parts of Effect that Synod uses, and the kinds of their values. `null` is a part that is not in use. */
+/** The private parts of Effect that Synod uses, and the versions in which it has tested them. */
 import * as Effect from "effect/Effect"
 
 export { getCurrentVersion } from "effect/Version"
