@@ -299,10 +299,7 @@ describe("SchemaChange: descriptions", () => {
     const after = Schema.Struct({
       a: Int.pipe(Schema.withDecodingDefaultType(Effect.succeed(7)), Schema.withConstructorDefault(Effect.succeed(7))),
       // oxlint-disable-next-line house/no-wall-clock -- a default that users write
-      b: Int.pipe(
-        Schema.withDecodingDefaultType(Effect.sync(() => new Date().getTime())),
-        Schema.withConstructorDefault(Effect.sync(() => new Date().getTime()))
-      )
+      b: Int.pipe(Schema.withDecodingDefaultType(Effect.sync(() => new Date().getTime())))
     })
     const { fingerprint, type } = SchemaChange.describe(after)
     assert.deepStrictEqual(type, ["struct", ["a", "int", 0, "07"], ["b", "int", 0, null]])

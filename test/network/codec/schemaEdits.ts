@@ -325,8 +325,8 @@ const union = (kind: Kind): Edit => {
   const after = members.slice(isLost ? 1 : 0).map(([, member]) => member.after)
   const added = Schema.TaggedStruct("Clear", { at: Schema.Int })
   return {
-    before: Schema.Union([...members.map(([, member]) => member.before)]),
-    after: Schema.Union([...shuffled(choice, [...after, added])]),
+    before: Schema.Union(members.map(([, member]) => member.before)),
+    after: Schema.Union(shuffled(choice, [...after, added])),
     value: (values) => members[values.below(members.length, "member")]![1].value(values),
     move: (value) => {
       const at = tags.indexOf((value as { _tag: string })._tag)

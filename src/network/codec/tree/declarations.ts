@@ -1,4 +1,5 @@
 /** Declarations, classes and the transformations of Effect, as nodes of the tree. */
+// oxlint-disable import/namespace -- the name of a Schema is also its identifier, and the compiler checks it
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"

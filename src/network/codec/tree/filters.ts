@@ -1,4 +1,5 @@
 /** The checks of Effect as refinements, with the names and the limits that they have in stored descriptions. */
+// oxlint-disable import/namespace -- the name of a Schema is also its identifier, and the compiler checks it
 import * as BigDecimal from "effect/BigDecimal"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"

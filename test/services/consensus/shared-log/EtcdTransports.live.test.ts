@@ -1,5 +1,5 @@
 /** Clients of one log in etcd may use different transports. */
-import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
+import { afterAll, beforeAll, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { FetchHttpClient } from "effect/http"
 import { SharedLog } from "synod/services/consensus/SharedLog"
