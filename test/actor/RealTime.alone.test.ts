@@ -17,6 +17,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import { Dispatcher, type Turns } from "synod/actor/Dispatcher"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { settlingClock } from "synod/fibers/testClock"
 import * as Clocks from "synod/time/Clocks"
 import { vi } from "vitest"
 import { listen, pass as passOnTestClock, settle } from "./instances.js"
@@ -201,7 +202,7 @@ const ownTurns: Turns = {
  * real timer, because a test that waits for it cannot move the time.
  */
 const onPlainClock = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
-  Effect.clockWith((clock) => {
+  Effect.flatMap(settlingClock, (clock) => {
     testClock = clock
     return Effect.provideService(
       effect,

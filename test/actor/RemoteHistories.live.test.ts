@@ -31,7 +31,7 @@ const history = (script: Script, [here, there]: Pair) =>
     const mine = yield* there.spawn(Support.diary(notes))
     const supervision = Supervision.restart({ intensity: 2, period: "1 hour" })
     const far = Support.sent(yield* here.spawn(Support.counter(), { supervision }), there)
-    const end = yield* Effect.forkChild(there.await(far))
+    const end = yield* Effect.forkChild(there.await(far), { startImmediately: true })
     // a late watcher on another node does not learn why an actor terminated
     const asked = (request: Support.Total | Support.Refuse | Support.Break) =>
       Effect.gen(function*() {

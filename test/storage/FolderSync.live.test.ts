@@ -39,5 +39,7 @@ it("only the file system of the storage changes the data of a node", () => {
     /^(cluster\/internal\/backup|durable|network|node|postgres|services|storage)\/.*\.ts$/.test(name) &&
     /^import (?!\{ (readFileSync|statSync) \}).*"node:fs/m.test(fs.readFileSync(`src/${name}`, "utf8"))
   )
-  assert.sameMembers(users, [...others, ...own, "network/internal/tcp/addressFile.ts"]) // the network does not know the storage
+  // the mark of a folder is an empty file, whose loss loses no data
+  const mark = "durable/actors/internal/actor-node/folderSigns.ts"
+  assert.sameMembers(users, [...others, ...own, mark, "network/internal/tcp/addressFile.ts"]) // the network does not know the storage
 })
