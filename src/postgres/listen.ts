@@ -54,7 +54,7 @@ const withClientSettings = (client: PgClient, ...[channel, hear]: Parameters<Lis
     const { make } = yield* Effect.promise(() => import("@effect/sql-pg/PgConnection"))
     const queue = yield* (yield* make(client.config)).listen(channel)
     // the queue fails when the connection is lost
-    yield* Effect.ignore(Effect.forever(Effect.map(Queue.take(queue), ({ payload }) => hear(payload))))
+    yield* Effect.ignore(Microtask.forever(Effect.map(Queue.take(queue), ({ payload }) => hear(payload))))
   }).pipe(
     Effect.scoped,
     Microtask.disconnect // its end waits for the server

@@ -11,6 +11,7 @@ import type { Buffer } from "node:buffer"
 import * as Net from "node:net"
 import type { Duplex } from "node:stream"
 import * as NodeTls from "node:tls"
+import * as Microtask from "../fibers/Microtask.js"
 import { sqlError } from "./client.js"
 import type { Login } from "./login.js"
 import { reasonOf } from "./sql.js"
@@ -71,7 +72,7 @@ const acquire = (open: () => Duplex): Effect.Effect<Duplex, SqlError, Scope.Scop
 
 /** Waits for an event, and fails if the socket ends first. */
 const next = <A>(socket: Duplex, event: string): Effect.Effect<A, SqlError> =>
-  Effect.callback((resume) => {
+  Microtask.callback((resume) => {
     const settle = (result: Effect.Effect<A, SqlError>): void => {
       socket.off(event, onEvent).off("error", onEnd).off("close", onEnd)
       resume(result)

@@ -41,13 +41,13 @@ const setting = (name: string, refusal?: RegExp): Habit => ({
 })
 
 /** `change` gets the value that the built-in codec reads. */
-const parser = (name: string, type: number, change: (value: any) => unknown, refusedWays: Array<Way>): Habit => ({
+const parser = <A>(name: string, type: number, change: (value: A) => unknown, refusedWays: Array<Way>): Habit => ({
   name: `a parser that gives ${name}`,
   driver: () => {
     const usual = PgTypes.makeRegistry()
     PgTypes.register(type, {
       encode: (value) => PgTypes.encode(value, type, usual),
-      decode: (bytes) => Result.map(PgTypes.decode(bytes, type, 1, usual), change)
+      decode: (bytes) => Result.map(PgTypes.decode(bytes, type, 1, usual), (value) => change(value as A))
     })
     return () => PgTypes.unregister(type)
   },
@@ -61,12 +61,12 @@ const security = (change: string) => `ALTER TABLE bank.actors ${change}; ALTER T
 
 const habits: ReadonlyArray<Habit> = [
   parser("bytea as text", 17, hex, ["shared"]),
-  parser("other bytes for bytea", 17, (bytes) => Buffer.from(hex(bytes)), ["shared"]),
+  parser("other bytes for bytea", 17, (bytes: Uint8Array) => Buffer.from(hex(bytes)), ["shared"]),
   parser("bigint as text", 20, String, []),
   parser("a rounded bigint", 20, (value) => Math.fround(Number(value)), ["shared"]),
   parser("integer as text", 23, String, []),
   parser("boolean as text", 16, String, ["own", "shared"]),
-  parser("trimmed text", 25, (text) => text.trim(), ["own", "shared"]),
+  parser("trimmed text", 25, (text: string) => text.trim(), ["own", "shared"]),
   {
     name: "settings of formats, transactions and time",
     sql: [

@@ -88,7 +88,7 @@ describe("a single participant at another node", () => {
       yield* going(Effect.sleep(100))
       yield* going(b.stop)
       yield* begin("b")
-      expect(yield* going(Fiber.join(running))).toMatchObject({ cause: { error: { _tag: "InDoubt" } } })
+      expect(yield* going(Fiber.join(running))).toMatchObject({ cause: { reasons: [{ error: { _tag: "InDoubt" } }] } })
       expect(times).toBe(2)
     }))
 })

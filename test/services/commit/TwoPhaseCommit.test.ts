@@ -143,7 +143,7 @@ describe("a single participant", () => {
   it.effect("leaves the outcome unknown if its answer is lost, unless it can be asked again", () =>
     Effect.gen(function*() {
       const lost = () => Effect.fail(new Transient({ reason: "connection closed" }))
-      expect(yield* alone(lost)).toMatchObject({ cause: { error: { _tag: "InDoubt" } } })
+      expect(yield* alone(lost)).toMatchObject({ cause: { reasons: [{ error: { _tag: "InDoubt" } }] } })
       expect(yield* alone(lost, () => Effect.succeed("commit"))).toMatchObject({ value: { _tag: "Committed" } })
     }))
 })
@@ -188,8 +188,8 @@ describe("an invalid transaction", () => {
         ] as const
       ) {
         const exit = yield* Effect.exit(commit.run(work))
-        expect(exit).toMatchObject({ cause: { defect: expect.any(IllegalTransaction) } })
-        expect(exit).toMatchObject({ cause: { defect: { reason } } })
+        expect(exit).toMatchObject({ cause: { reasons: [{ defect: expect.any(IllegalTransaction) }] } })
+        expect(exit).toMatchObject({ cause: { reasons: [{ defect: { reason } }] } })
       }
       expect(p.calls).toEqual([])
     }))

@@ -9,6 +9,7 @@ import type { Connection } from "effect/sql/SqlConnection"
 import type { SqlError } from "effect/sql/SqlError"
 import * as Statement from "effect/sql/Statement"
 import * as Stream from "effect/Stream"
+import * as Microtask from "../../../../fibers/Microtask.js"
 
 /** Decides whether a statement is executed, and with which text. */
 export type Guard = <A>(
@@ -76,8 +77,9 @@ const servicesOf = ({ client, connection, guard, outcome }: Transaction): Effect
       if (!(yield* outcome)) return yield* Effect.interrupt
     })
     return Effect.andThen(
+      // oxlint-disable-next-line house/use-fibers -- it starts at once, and does not inherit the mask of the branch
       Effect.forkDetach(withTransaction(body), { startImmediately: true }),
-      Deferred.await(services)
+      Microtask.awaitDeferred(services)
     )
   })
 
