@@ -136,6 +136,7 @@ const maxMillis = 7 * 24 * 3_600_000
 
 export const millisOf = (field: string, input: Duration.Input, least: number): number => {
   const decoded = Duration.fromInput(input)
+  // oxlint-disable-next-line house/use-fibers -- a negative duration is refused
   const millis = decoded._tag === "None" || Number.isNaN(input) ? Number.NaN : Duration.toMillis(decoded.value)
   const wanted = `a duration from ${least} ms to a week, such as "2 seconds"`
   expect(millis >= least && millis <= maxMillis, field, wanted, input)

@@ -107,6 +107,7 @@ export const drawSetting = (
       lostAfter: 4 * tempo,
       sessionLifetime: day,
       stepTimeout: day,
+      jobTimeout: undefined,
       warnAfter: undefined,
       handoverTimeout: hasBusyHandover ? busyHandover.timeout * tempo : draws.size(tempo / 10, 2 * tempo),
       ...sleeps ? ofSleep : { sleepAfter: day, maxAwakeActors: undefined, maxAwakeBytes: undefined },

@@ -63,7 +63,7 @@ const build = (release: Release) => {
     jobs: jobs.map((tag) => classes.get(tag)!),
     state: stateOf(release),
     initial: () => mapRows(blank, (_, name) => rowWith(release, name)),
-    events: Schema.Union([...events.map((tag) => Schema.TaggedStruct(tag, { step: Schema.Int }))]),
+    events: Schema.Union(events.map((tag) => Schema.TaggedStruct(tag, { step: Schema.Int }))),
     version,
     removed,
     renamed

@@ -124,8 +124,7 @@ export class Machine {
 
   /** The services of the present process, after its layer is built. */
   get services(): Context.Context<never> | undefined {
-    const runtime = this.present?.runtime
-    return runtime && runtime
+    return this.present?.runtime
   }
 
   private report(kind: Event["kind"], text: string, leaks?: Leaks): void {

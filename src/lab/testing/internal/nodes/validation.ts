@@ -22,12 +22,16 @@ const oneOf = (...values: ReadonlyArray<unknown>) =>
 const number = (description: string, test: (value: number) => boolean) =>
   satisfying(description, (value) => typeof value === "number" && test(value))
 
-/** `Duration` turns NaN into 0. */
+/** Returns NaN for a value that is no duration. `Duration` itself would turn NaN into 0. */
+const millisIn = (value: unknown): number => {
+  if (typeof value === "number") return value
+  const decoded = Duration.fromInput(value as Duration.Input) // it refuses other values
+  // oxlint-disable-next-line house/use-fibers -- a negative duration is refused
+  return Option.isSome(decoded) ? Duration.toMillis(decoded.value) : Number.NaN
+}
+
 const duration = (description: string, test: (millis: number) => boolean) =>
-  satisfying(description, (value) =>
-    typeof value === "number"
-      ? test(value)
-      : Option.exists(Duration.fromInput(value as Duration.Input), (decoded) => test(Duration.toMillis(decoded)))) // it refuses other values
+  satisfying(description, (value) => test(millisIn(value)))
 
 const isMillis = (value: number) => value >= 0 && Number.isFinite(value)
 const probability = number("a probability from 0 to 1", (value) => value >= 0 && value <= 1)
@@ -53,10 +57,12 @@ const delays = {
   )
 }
 
+const anyDelay: Schema.Codec<unknown> = Schema.Union(Object.values(delays))
+
 const delay = satisfying(
   `a delay such as { _tag: "Uniform", min: 1, max: 5 }, with one of the tags ${Object.keys(delays).join(", ")}`,
   (value) => Object.hasOwn(delays, Reflect.get(Object(value), "_tag"))
-).pipe(Schema.decodeTo<Schema.Codec<unknown>, Schema.Codec<unknown>>(Schema.Union(Object.values(delays))))
+).pipe(Schema.decodeTo(anyDelay))
 
 const links = Struct({
   loss: optional(probability),
