@@ -251,7 +251,7 @@ export const make = (
     const plain = yield* makeEncoded(encodedOf(replica, proposals, executions, ids, now))
     const storage: typeof plain = {
       ...plain,
-      // the entity would restart for ever, so the sender is refused
+      // the entity would restart forever, so the sender is refused
       saveRequest: (message) =>
         Context.get(message.annotations, WithTransaction)
           ? noTransactions(`${message.envelope.tag} of ${message.envelope.address.entityType}`)
@@ -299,7 +299,7 @@ const envelopeSaver = (
 ): Encoded["saveEnvelope"] => {
   const proposal = (command: CommandOf<"Submit" | "Control">) =>
     command._tag === "Submit" ? store(command) : propose(command)
-  // Effect repeats a signal for ever after an error. So the refusals that time does not end are defects.
+  // Effect repeats a signal forever after an error. So the refusals that time does not end are defects.
   const earlierOf = (envelope: Envelope) =>
     Effect.catchIf(
       refail(executions.find(envelope.address, envelope)),

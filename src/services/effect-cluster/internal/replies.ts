@@ -1,7 +1,7 @@
 /**
  * Gives a caller an error when its reply cannot be stored, or is gone.
  *
- * Effect Cluster tries for ever to store a final reply, while the caller waits. So a reply that can never be stored is
+ * Effect Cluster tries forever to store a final reply, while the caller waits. So a reply that can never be stored is
  * replaced with a defect that says why.
  *
  * @internal
