@@ -203,18 +203,20 @@ const savedOf = (
 const abandon = Effect.failCause(Cause.annotate(Cause.interrupt(), Abandon.annotation))
 
 /**
- * An error would be the final result of a workflow, so the operations of a workflow wait. So do the resets of entities,
- * because the engine ignores some of their errors. The engine also repeats operations without interruption, which would
- * keep a runner without a majority from stopping. Those are abandoned.
+ * An error would be the final result of a workflow, so the operations of a workflow and of its entity wait. So do the
+ * resets of other entities, because the engine ignores some of their errors. It also repeats operations without
+ * interruption, which would keep a runner without a majority from stopping. Those are abandoned.
  */
 const refail = <A, E>(operation: Effect.Effect<A, E>, kind?: "reset"): Effect.Effect<A, PersistenceError> =>
   Effect.contextWith((services: Context.Context<never>) => {
     const attempt = PersistenceError.refail(operation)
     const entity = Option.getOrUndefined(Context.getOption(services, CurrentAddress))
     const workflow = Option.getOrUndefined(Context.getOption(services, WorkflowInstance))?.workflow._tag
-    const what = workflow === undefined ? entity && kind && `a reset by ${entity.entityType}` : `workflow ${workflow}`
+    const isOfEngine = entity !== undefined && workflowOf({ address: entity }) !== undefined
+    const ofEntity = isOfEngine || kind === "reset" ? entity?.entityType : undefined
+    const what = workflow === undefined ? ofEntity : `workflow ${workflow}`
     const patient = what === undefined ? attempt : whileRefused(`ClusterStorage: ${what}`, attempt)
-    if (entity === undefined || workflowOf({ address: entity }) === undefined) return patient
+    if (!isOfEngine) return patient
 
     const hasLostShard = () =>
       Option.exists(Context.getOption(services, Sharding), (sharding) => !sharding.hasShardId(entity.shardId))
