@@ -1,6 +1,6 @@
 /** A key has one execution, whether a message names it by the id of Effect 3 or by that of Effect 4. */
 import { Deferred, Effect, Fiber, Random } from "effect"
-import { DurableDeferred } from "effect/workflow"
+import { Activity, DurableDeferred } from "effect/workflow"
 import { DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
@@ -24,7 +24,7 @@ const bill = Effect.flatMap(
   tokenOfInvoice,
   (token) => DurableDeferred.succeed(signalOf("go"), { token, value: "billed" })
 )
-const inTime = (node, effect) => node.run(Effect.timeout(effect, "2 hours"))
+const inTime = (node, effect) => node.run(Effect.timeout(effect, "3 minutes"))
 const ids = all(DurableActors.ids(Execution))
 const earlyOnes = Effect.map(
   ActorWorkflows.list({ status: "early" }),
@@ -74,7 +74,7 @@ describe("a kill after any commit of the upgrade loses nothing, and repeats noth
       ], { concurrency: "unbounded" })
       const results = yield* Effect.forkChild(inTime(caller, work))
 
-      yield* Effect.andThen(Effect.timeout(Deferred.await(reached), "1 hour"), doomed.kill)
+      yield* Effect.andThen(Effect.timeout(Deferred.await(reached), "1 minute"), doomed.kill)
       const [heir] = yield* together(["b", "c"], launch)
       expect(yield* Fiber.join(results))
         .toEqual(["billed", "go awaited", "parcel later", "parcel later", "too soon", "kept"])
@@ -137,7 +137,7 @@ story("an old body signals an execution that has begun since", function*(office)
   yield* thawed(office)
   const a = yield* office.host("a", [
     body(function*() {
-      yield* office.step("first")
+      yield* Activity.make({ name: "first", execute: Effect.void })
       yield* wait("go")
       yield* signal("go", "from the old one", "fresh", Parcel)
       return "sent"
