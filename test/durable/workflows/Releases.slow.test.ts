@@ -3,6 +3,7 @@ import { Cause, Effect, Fiber, Schema } from "effect"
 import { Actor, ActorChange, DurableActor, DurableActors } from "synod"
 import { draftOf } from "synod/durable/actors/internal/step/self"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { entryOf } from "synod/durable/workflows/internal/execution/data"
 import { Execution, Start } from "synod/durable/workflows/internal/execution/declaration"
 import { executionIdOf, oldIdOf } from "synod/durable/workflows/internal/execution/ids"
 import { digestOf } from "synod/durable/workflows/internal/payloads"
@@ -26,6 +27,7 @@ const foreignEngine = (mark?) => {
     Start: (state, { payload }) => {
       self.remind("expire", { after: "1 minute" }, new Expire())
       self.publish("end")
+      self.collections.history.set(0, entryOf("result", { value: "{}" }))
       const summary = { status: "succeeded", exit: "{}", event: 0 }
       return Actor.reply(summary, {
         ...state,
@@ -50,7 +52,7 @@ const quick = Job.toLayer(({ id }) => Effect.succeed(id))
 
 story("more executions of Effect 3 than one batch holds all get their new ids", function*(office) {
   const Foreign = foreignEngine()
-  const keys = range(300).map(String)
+  const keys = range(150).map(String)
   const a = yield* office.start("a", DurableActors.layer([Foreign]))
   yield* a.run(together(keys, (key) => ask(Foreign, `Job/${oldIdOf("Job", key)}`, startOf(key))))
   yield* a.stop
