@@ -1,5 +1,5 @@
 /** When the application's code fails, hangs or repeats, somebody is told. */
-import { Cause, Effect, Exit, Layer, Logger, Metric, Option, Redacted, References, Schedule, Tracer } from "effect"
+import { Cause, Effect, Exit, Layer, Logger, Metric, Redacted, References, Schedule, Tracer } from "effect"
 import { Activity, Workflow } from "effect/workflow"
 import { DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"

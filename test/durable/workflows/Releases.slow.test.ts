@@ -10,7 +10,7 @@ import { digestOf } from "synod/durable/workflows/internal/payloads"
 import { expect, it } from "vitest"
 import { ask } from "../actors/bank.js"
 import { deadLetters, puppet, range, together } from "../actors/stage.js"
-import { body, capturing, declare, finish, Job, sleep, start, stateOf, story, wait } from "./office.js"
+import { body, capturing, declare, finish, Job, sleep, start, stateOf, story } from "./office.js"
 
 const Notes = puppet("Notes")
 
@@ -34,6 +34,7 @@ const foreignEngine = (mark?) => {
         status: "succeeded",
         version: 1,
         edition: 3,
+        length: 1,
         key: JSON.parse(payload).id
       })
     },

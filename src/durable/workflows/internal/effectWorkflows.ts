@@ -102,6 +102,7 @@ export const abandon = (instance: Instance): void => {
 
 /** Only `intoResult` marks the scope itself as abandoned, and the branches of a race have copies of the instance. */
 export const release = (instance: Instance): Effect.Effect<void> =>
+  // oxlint-disable-next-line house/use-fibers -- it starts at once
   Effect.forkDetach(Effect.provideService(Workflow.intoResult(Effect.interrupt), WorkflowInstance, instance), {
     startImmediately: true
   }).pipe(

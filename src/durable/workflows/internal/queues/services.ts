@@ -1,4 +1,5 @@
 /** The persisted queues of Effect, as far as a store needs them. */
+/* oxlint-disable house/use-fibers -- a store gets the durations as Effect has given them */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"

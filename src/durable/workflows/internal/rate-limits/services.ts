@@ -1,4 +1,5 @@
 /** The rate limiter of Effect, as far as a store needs it. */
+/* oxlint-disable house/use-fibers -- a store gets the durations as Effect has given them */
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"

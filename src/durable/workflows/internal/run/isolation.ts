@@ -42,9 +42,11 @@ export const isolated = (
       }
       const closing = intoResult(Effect.andThen(Effect.addFinalizer((last) => Scope.close(scope, last)), exit))
       // `services` have the instance. On this fiber, a pending interruption would skip the finalizers
+      // oxlint-disable-next-line house/use-fibers -- it starts at once
       const apart = Effect.forkDetach(surrounded(closing, { services }) as Effect.Effect<Result>, atOnce)
       return Effect.flatMap(apart, Fiber.join)
     }
+    // oxlint-disable-next-line house/use-fibers -- it starts at once
     const fork = Effect.forkChild(surrounded(execute, { services: [...services, [Scope.Scope, scope]] }), atOnce)
     return Effect.flatMap(fork, (child) => {
       const cutOff = (cause: Cause.Cause<never>) =>
