@@ -279,7 +279,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
           ? store.get(keys)
           : Effect.map(store.scan(ranges), (pages) => pages.map(({ rows }) => rows[0]?.[1]))
         const all = Effect.map(values, (found) => found.map((value) => value && new TextDecoder().decode(value).trim()))
-        proxy.room = 1_200_000 // a byte travels as two
+        proxy.room = 600_000 // less than the first portion
         expect(yield* refusal(all)).toContain("no answer in time")
         expect(yield* Effect.retry(all, { times: 3 })).toEqual(texts)
         Object.assign(proxy, { room: Infinity, largest: 0 })
