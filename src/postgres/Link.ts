@@ -157,7 +157,7 @@ class Remarks {
       return
     }
 
-    // each field begins with a letter: C for the SQLSTATE, M for the message, and R for the routine
+    // each field begins with its code: C for the SQLSTATE, M for the message, and R for the routine
     const fields = body.toString().split("\0")
     if (type === error && fields.includes(`C${unknownStatement}`)) this.login.isForgetful = true
     if (type === notice && fields.includes("RSyncRepWaitForLSN")) {
