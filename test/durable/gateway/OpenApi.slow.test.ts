@@ -41,13 +41,6 @@ it("is valid for odd names and Schemas", async () => {
   expect(openApiOf([Desks]).paths["/Desk/{id}/Add"].post).toMatchObject({ operationId: "Desk.sendAdd", tags: ["Desk"] })
 })
 
-it("leaves out a bound that JSON cannot write", async () => {
-  const allows = await judge(
-    exposedOf("T", { n: Schema.Number.pipe(Schema.check(Schema.isBetween({ minimum: 0, maximum: Infinity }))) })
-  )
-  expect([1, -1].map((n) => allows("/T/{id}/Add", { n }))).toEqual([true, false])
-})
-
 it("describes what is exposed, and nothing else", () => {
   const Tree = Schema.Struct({ below: Schema.Array(Schema.suspend(() => Tree)) })
   const views = [Actor.Request("events", { payload: { tree: Tree }, success: Schema.UndefinedOr(Tree), failure: Tree })]

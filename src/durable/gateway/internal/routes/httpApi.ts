@@ -47,7 +47,7 @@ const distinctNames = () => {
   }
 }
 
-/** An infinite bound would become `null`. */
+/** A number that is not finite would become `null`. */
 const documentOf = (endpoints: ReadonlyArray<Endpoint>): OpenApi.OpenAPISpec =>
   JSON.parse(JSON.stringify(
     OpenApi.fromApi(HttpApis.make("gateway", { all: Object.fromEntries(endpoints.entries()) })),
