@@ -44,7 +44,7 @@ for (
   })
 ) {
   story(`a page skips exactly the kinds that it lacks if a tag has ${what}`, function*(stage) {
-    const [old, next] = ["AB", "ABC"].map((tags) => box(Schema.Union([...tags.split("").map(member)])))
+    const [old, next] = ["AB", "ABC"].map((tags) => box(Schema.Union(tags.split("").map(member))))
     const { direct, page } = yield* begin(stage, { exposed: next.exposed, live: next.live, older: { g1: old } })
     yield* direct(next.put(["A", "C", "B"].map((_tag) => ({ _tag }))))
     const lists = []

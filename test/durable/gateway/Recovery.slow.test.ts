@@ -93,9 +93,9 @@ for (const field of ["_tag", "kind"]) {
   story(`a page skips an event for its ${field}, and for no other literal`, function*(stage) {
     const release = (kinds, ...units) =>
       box(
-        Schema.Union([
-          ...kinds.map((kind) => Schema.Struct({ [field]: Schema.Literal(kind), unit: Schema.Literals(units) }))
-        ])
+        Schema.Union(
+          kinds.map((kind) => Schema.Struct({ [field]: Schema.Literal(kind), unit: Schema.Literals(units) }))
+        )
       )
     const { exposed } = release(["A", "B"], "EUR")
     const client = yield* (yield* begin(stage, release(["A", "B", "C"], "EUR", "USD"))).page()
@@ -145,7 +145,7 @@ story(
   "an old page skips an event that its gateway does not know, and a new page reads it at another",
   function*(stage) {
     const [old, next] = ["AB", "ABC"].map((tags) =>
-      box(Schema.Union([...tags.split("").map((tag) => Schema.TaggedStruct(tag, {}))]))
+      box(Schema.Union(tags.split("").map((tag) => Schema.TaggedStruct(tag, {}))))
     )
     const { direct, page } = yield* begin(stage, { ...next, older: { g1: old } })
     for (const _tag of "ACCB") yield* direct(new Put({ text: JSON.stringify({ _tag }) }))

@@ -1,5 +1,5 @@
 /** A prepared step has all that a step can do, and any owner can apply it or drop it. */
-import { Effect, Fiber, Option, Schema, Stream } from "effect"
+import { Effect, Fiber, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors, Supervision } from "synod"
 import { describe, expect } from "vitest"
 import { call, deadLetters, message, metric, notes, outcomeOf, puppet, range, work } from "../stage.js"

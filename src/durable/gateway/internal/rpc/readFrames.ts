@@ -10,5 +10,6 @@ export const readFrames = (
   Effect.scoped(Effect.flatMap(socket.reader, ({ pull }) => {
     onOpen()
     const next = Effect.map(pull, (frames) => frames.forEach(onFrame))
+    // oxlint-disable-next-line house/use-fibers -- each round waits for frames, so it needs no yield
     return Effect.forever(next, { disableYield: true })
   }))
