@@ -7,10 +7,10 @@ import { fileURLToPath } from "node:url"
 import { childFlags } from "../flags.js"
 import { repository } from "../repository.js"
 
-/** The compiled command of the edition that runs. SYNOD_MAIN names another build. */
+/** The compiled command. SYNOD_MAIN names another build. */
 export const built = process.env["SYNOD_MAIN"] ?? fileURLToPath(new URL("../../dist/cli/main.js", import.meta.url))
 
-/** The script of the checkout builds the edition for Effect 3 when src is newer. The other one is built before its tests. */
+/** The script of the checkout builds the command when src is newer. */
 const main = built === join(repository, "dist/cli/main.js") ? join(repository, "scripts/synod.mjs") : built
 
 export interface Ended {

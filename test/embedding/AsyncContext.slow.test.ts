@@ -71,14 +71,6 @@ const member = HttpClient.make((request) => {
   return Effect.succeed(HttpClientResponse.fromWeb(request, response))
 })
 
-/** The last user ends the wait of all others. */
-const released = (wait) =>
-  Effect.map(Deferred.make(), (gate) => {
-    let waiting = 0
-    const release = Effect.andThen(until(() => waiting === users.length - 1), Deferred.succeed(gate, undefined))
-    return (user) => user === users.at(-1) ? release : wait(Effect.suspend(() => (waiting++, Deferred.await(gate))))
-  })
-
 /** Each entry gives the wait of one user. `look` reads the storage. */
 const waits = {
   "an ask": () => local(onActor(ActorSystem.spawn(echo), (ref) => ActorRef.ask(ref, new Echo()))),

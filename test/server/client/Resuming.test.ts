@@ -1,6 +1,6 @@
 /** `resumeHere`, compared with its twin: `Effect.callback`. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Fiber, Scheduler } from "effect"
+import { Context, Effect, Exit, Fiber, Scheduler } from "effect"
 import { type Caller, resumeHere } from "synod/server/client/internal/callers"
 
 type Step = "answer" | "interrupt" | "pause"
@@ -52,7 +52,7 @@ describe("a caller of a batch", () => {
   })
 
   it("runs at once, unless it has a scheduler of its own", () => {
-    assert.deepEqual(answered(Scheduler.Scheduler.defaultValue()).pollUnsafe(), Exit.succeed(1))
+    assert.deepEqual(answered(Context.get(Context.empty(), Scheduler.Scheduler)).pollUnsafe(), Exit.succeed(1))
     const tasks: Array<() => void> = []
     const step = () => tasks.splice(0).forEach((task) => task())
     const fiber = answered({

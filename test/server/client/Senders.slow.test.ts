@@ -8,7 +8,7 @@ import { Client } from "synod/client"
 import * as Deterministic from "synod/lab/testing/Deterministic"
 import { scaled } from "../../scale.js"
 
-/** A member that executes each put. Some answers are slow, so that the client starts further senders. */
+/** A member that executes each put. Some answers are slow, so that the client has further requests in flight. */
 const member = HttpClient.make((request) => {
   const text = request.body._tag === "Uint8Array" ? new TextDecoder().decode(request.body.body) : ""
   const outcomes = JSON.parse(text).operations.map(({ key }: { key: string }) => ({ _tag: "Put", key }))

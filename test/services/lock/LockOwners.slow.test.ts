@@ -249,7 +249,7 @@ for (const [ground, service] of grounds) {
             Effect.delay(forked(locks.withLock(name, { timeout: "5 seconds" })(() => Effect.void)), after)
           const ways = [holding(locks, take("b", 500)), locks.withLock("b")(() => take("a", 700))]
           const ends = yield* Effect.all(ways, { concurrency: 2, mode: "result" })
-          expect(ends.filter(Result.isFailure)).toMatchObject([{ left: { _tag: "LockDeadlock" } }])
+          expect(ends.filter(Result.isFailure)).toMatchObject([{ failure: { _tag: "LockDeadlock" } }])
         }))
     }
 

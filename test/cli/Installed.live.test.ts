@@ -1,6 +1,6 @@
 /** The command runs on the library of its package, and on the Effect that is installed beside it. */
 import { expect, it, onTestFinished } from "@effect/vitest"
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
@@ -12,7 +12,7 @@ buildFirst()
 
 /** Returns a function that runs a copy of the command, which finds only these packages. */
 const installedWith = (folders: Record<string, string>) => {
-  const home = mkdtempSync(join(tmpdir(), "synod-editions-"))
+  const home = mkdtempSync(join(tmpdir(), "synod-installed-"))
   onTestFinished(() => rmSync(home, { recursive: true, force: true }))
   for (const name of ["cli", "internal"]) {
     cpSync(join(dirname(built), "..", name), join(home, "dist", name), { recursive: true })
@@ -41,13 +41,15 @@ it("a command names the package that only it needs", async () => {
     effect: join(packages, "effect"),
     "crc-32": join(repository, "node_modules", "crc-32")
   })
-  expect(refusal(await synod("admin", "--help"))).toMatch(/^synod: .*npm install @effect\/platform(-node)?$/)
+  expect(refusal(await synod("admin", "--help"))).toMatch(/^synod: .*npm install @effect\/platform-node$/)
 })
 
-const other = [join(repository, "node_modules"), join(repository, "effect4", "node_modules")]
-  .find((folder) => folder !== packages)!
-
-it.runIf(existsSync(other))("it refuses the Effect of the other edition", async () => {
-  const synod = installedWith({ effect: join(other, "effect") })
-  expect(refusal(await synod("check", "paxos"))).toMatch(/^synod: This edition of synod is for Effect \d, but/)
+it("it refuses an Effect that is too old", async () => {
+  const effect = mkdtempSync(join(tmpdir(), "synod-effect-"))
+  onTestFinished(() => rmSync(effect, { recursive: true }))
+  const exports = { "./Effect": "./Effect.js" }
+  writeFileSync(join(effect, "package.json"), JSON.stringify({ name: "effect", type: "module", exports }))
+  writeFileSync(join(effect, "Effect.js"), "export const fork = () => {}")
+  const synod = installedWith({ effect })
+  expect(refusal(await synod("check", "paxos"))).toMatch(/^synod: this command needs Effect 4, .*npm install effect@4$/)
 })
