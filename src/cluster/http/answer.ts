@@ -38,8 +38,6 @@ export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage>
     this.hasLeft = hasLeft
     this.hold(-this.unsent)
     for (const onOver of this.waiting) onOver(hasLeft)
-    // Effect interrupts a route at this event, and Node omits it for a response that waits behind another one
-    if (!hasLeft && this.socket === null) this.emit("close")
   }
 
   private hold(bytes: number): void {
@@ -97,15 +95,8 @@ export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage>
     else if (!this.writableEnded) this.destroy()
   }
 
-  /**
-   * Effect waits for the callback of `end` in a fiber that cannot be interrupted, and Node does not call it if the
-   * client has left.
-   */
-  override end(chunk?: unknown, encoding?: unknown, callback?: unknown): this {
-    const done = [chunk, encoding, callback].find((given) => typeof given === "function")
-    const text = typeof encoding === "string" ? encoding as BufferEncoding : "utf8"
-    super.end(this.substitute ?? (typeof chunk === "function" ? undefined : chunk), text)
-    if (done !== undefined) this.whenOver(() => done())
-    return this
+  /** Sends the refusal of `writeHead`, if there is one. It takes no callback: use `whenOver`. */
+  override end(chunk?: unknown, encoding?: unknown): this {
+    return super.end(this.substitute ?? chunk, typeof encoding === "string" ? encoding as BufferEncoding : "utf8")
   }
 }

@@ -89,24 +89,9 @@ type Answers = ReadonlyArray<unknown>
 
 /** A request in flight. */
 interface Flight {
-  readonly batch: ReadonlyArray<Waiting>
-  readonly member: Member
-  /** Lets the next request leave. */
-  readonly free: () => void
+  readonly fiber: Fiber.Fiber<Answers, BatchError>
   /** How often the request was found in flight. */
   checks: number
-}
-
-/**
- * A fiber that sends one request after another. With a new fiber for each request, a fourth of the answers stayed in
- * memory until the next major collection: Effect keeps the running fibers in a `Set`, and V8 keeps former members of a
- * `Set` that changes all the time.
- */
-interface Sender {
-  /** Undefined while the fiber is idle. */
-  flight: Flight | undefined
-  fiber: ReturnType<typeof Effect.runFork<void, never>> | undefined
-  wake: () => void
 }
 
 export class Pipeline {
@@ -115,9 +100,9 @@ export class Pipeline {
   private requests = 0
   /** The number of operations in these requests. */
   private asked = 0
-  private readonly senders: Array<Sender> = []
+  private readonly flights: Array<Flight> = []
   /** Runs while requests are in flight. */
-  private checker: Sender["fiber"]
+  private checker: Fiber.Fiber<void> | undefined
   private isScheduled = false
   private isClosed = false
 
@@ -208,55 +193,26 @@ export class Pipeline {
       if (this.waiting.length > 0) this.schedule()
     }
     const timer = setTimeout(free, slowMillis)
-    const flight: Flight = {
-      batch,
-      member: this.members.current,
-      free: () => {
-        clearTimeout(timer)
-        free()
-      },
-      checks: 0
-    }
-    const idle = this.senders.find(({ flight }) => flight === undefined)
-    if (idle === undefined) this.addSender(flight)
-    else {
-      idle.flight = flight
-      idle.wake()
-    }
-    this.check()
-  }
-
-  private addSender(flight: Flight): void {
-    const sender: Sender = { flight, fiber: undefined, wake: () => {} }
-    const idle = Microtask.callback<void>((resume) => {
-      sender.wake = () => resume(Effect.void)
-      if (sender.flight !== undefined) sender.wake() // Effect has suspended the fiber on its way here
-    })
-    const send = ({ batch, member }: Flight) =>
-      Effect.map(
-        Effect.exit(execute(member, batch)),
-        (exit) => this.land(sender, exit)
-      )
-    const sendAll = Effect.whileLoop({
-      while: () => sender.flight !== undefined || this.senders.length <= maxRequests,
-      body: () => sender.flight === undefined ? idle : send(sender.flight),
-      step: () => {}
-    })
-    this.senders.push(sender)
+    const member = this.members.current
     // a request has no span, because it serves operations of many callers
-    sender.fiber = Effect.runForkWith(this.runtime)(Effect.withTracerEnabled(sendAll, false))
-    sender.fiber.addObserver((exit) => {
-      this.senders.splice(this.senders.indexOf(sender), 1)
-      if (Exit.isFailure(exit)) this.land(sender, Exit.failCause(exit.cause))
-      else if (sender.flight !== undefined) this.addSender(sender.flight) // it was given one on its way out
+    const request = Effect.withTracerEnabled(Effect.suspend(() => execute(member, batch)), false)
+    const flight: Flight = { fiber: Effect.runForkWith(this.runtime)(request), checks: 0 }
+    this.flights.push(flight)
+    this.check()
+    flight.fiber.addObserver((exit) => {
+      this.flights.splice(this.flights.indexOf(flight), 1)
+      clearTimeout(timer)
+      this.land(batch, member, flight.checks, exit)
+      free() // last, so that the next request has what these callers ask now
     })
   }
 
-  private land(sender: Sender, exit: Exit.Exit<Answers, BatchError>): void {
-    const { flight } = sender
-    sender.flight = undefined
-    if (flight === undefined) return
-    const { batch, checks, free, member } = flight
+  private land(
+    batch: ReadonlyArray<Waiting>,
+    member: Member,
+    checks: number,
+    exit: Exit.Exit<Answers, BatchError>
+  ): void {
     if (Exit.isSuccess(exit)) {
       const rest: Array<Waiting> = []
       for (let i = 0; i < batch.length; i++) {
@@ -273,7 +229,6 @@ export class Pipeline {
         this.send(batch.slice(batch.length >> 1))
       } else for (const waiting of batch) this.end(waiting, failure)
     }
-    free() // last, so that the next request has what these callers ask now
   }
 
   /** Asks first for the values that the answer to `asked` operations had no room for. */
@@ -301,10 +256,8 @@ export class Pipeline {
   private check(): void {
     if (this.checker !== undefined) return
     const checkAll = Effect.sync(() => {
-      const busy = this.senders.filter(({ flight }) => flight !== undefined)
-      for (const { fiber, flight } of busy) {
-        if (++flight!.checks === maxChecks && fiber !== undefined) interrupt(fiber)
-      }
+      const busy = [...this.flights]
+      for (const flight of busy) if (++flight.checks === maxChecks) interrupt(flight.fiber)
       if (busy.length === 0) this.checker = undefined
       return busy.length > 0
     })
@@ -323,8 +276,9 @@ export class Pipeline {
     this.isClosed = true
     for (const waiting of this.waiting.splice(0)) this.end(waiting, closed)
     return Effect.forEach(
-      [this.checker, ...this.senders.map(({ fiber }) => fiber)].flatMap((fiber) => fiber ?? []),
-      (fiber) => Effect.andThen(Effect.sync(() => interrupt(fiber)), Microtask.awaitFiber(fiber)),
+      [this.checker, ...this.flights.map(({ fiber }) => fiber)].filter((fiber) => fiber !== undefined),
+      (fiber: Fiber.Fiber<unknown, unknown>) =>
+        Effect.andThen(Effect.sync(() => interrupt(fiber)), Microtask.awaitFiber(fiber)),
       { discard: true }
     )
   })
