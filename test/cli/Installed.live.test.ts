@@ -1,6 +1,6 @@
 /** The command runs on the library of its package, and on the Effect that is installed beside it. */
 import { expect, it, onTestFinished } from "@effect/vitest"
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
 import { symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
@@ -14,16 +14,18 @@ buildFirst()
 const installedWith = (folders: Record<string, string>) => {
   const home = mkdtempSync(join(tmpdir(), "synod-installed-"))
   onTestFinished(() => rmSync(home, { recursive: true, force: true }))
-  for (const name of ["cli", "internal"]) {
-    cpSync(join(dirname(built), "..", name), join(home, "dist", name), { recursive: true })
-  }
+  cpSync(join(dirname(built), ".."), join(home, "dist"), {
+    recursive: true,
+    filter: (file) => !/\.(map|ts)$/.test(file)
+  })
   writeFileSync(join(home, "package.json"), JSON.stringify({ type: "module" }))
   mkdirSync(join(home, "node_modules"))
   for (const [name, folder] of Object.entries(folders)) symlinkSync(folder, join(home, "node_modules", name))
   return (...words: Array<string>) => run(process.execPath, [join(home, "dist", "cli", "main.js"), ...words])
 }
 
-it("the command has no copy of the library or of a package", () => {
+it("the command has no copy of the library or of a package", ({ skip }) => {
+  skip(!existsSync(`${built}.map`), "only `npm run build` writes the command apart from the library")
   const sources = readdirSync(dirname(built)).filter((name) => name.endsWith(".map"))
     .flatMap((name) => JSON.parse(readFileSync(join(dirname(built), name), "utf8")).sources)
   expect(sources).toContain("../../src/cli/main.ts")
