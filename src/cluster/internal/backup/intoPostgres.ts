@@ -7,6 +7,7 @@
 import * as PgClients from "@effect/sql-pg/PgClient"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { buildFresh } from "../../../fibers/Instances.js"
 import { reading, type Row, text } from "../../../postgres/columns.js"
 import { layerClient } from "../../../postgres/connect.js"
 import { restoreLogs } from "../../../services/consensus/internal/shared-log/import.js"
@@ -73,5 +74,5 @@ export const restoreIntoPostgres = (
     yield* run(`DELETE FROM ${log} WHERE id = $1`, restoreMark)
   }).pipe(
     Effect.scoped,
-    Effect.provide(Layer.effectContext(Effect.mapError(Layer.build(layerClient(configOf(database))), failure)))
+    Effect.provide(Layer.effectContext(Effect.mapError(buildFresh(layerClient(configOf(database))), failure)))
   )

@@ -127,6 +127,7 @@ export class Pipeline {
   }
 
   private park<A, E>(operation: Asked, needsEntry: boolean, kind: Waiting["kind"]): Effect.Effect<A, E> {
+    // oxlint-disable-next-line house/use-fibers -- `answer` chooses where the caller continues
     return Effect.callback<unknown, unknown>((resume) => {
       const fiber = Fiber.getCurrent()!
       const waiting = { operation, needsEntry, kind, fiber, resume, context: AsyncContext.current() }
