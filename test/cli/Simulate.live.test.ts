@@ -125,8 +125,9 @@ describe("a planted bug, from the seed to the test", () => {
           { find: "vitest", replacement: ${JSON.stringify(join(root, "node_modules/vitest/dist/index.js"))} }
         ] }, test: { server: { deps: { external: [/build.src/] } } } }`
       )
-      const ended = await run(process.execPath, [vitest, "run", "--root", tests, "--reporter", "json"])
-      const { testResults } = JSON.parse(ended.stdout)
+      const report = join(tests, "report.json")
+      await run(process.execPath, [vitest, "run", "--root", tests, "--reporter", "json", "--outputFile", report])
+      const { testResults } = JSON.parse(readFileSync(report, "utf8"))
       const outcomes = testResults.flatMap((result: { assertionResults: ReadonlyArray<object> }) =>
         result.assertionResults
       )
