@@ -140,7 +140,8 @@ export const makeSite = async (programs: string, database: Server | undefined, l
     const { child, ended } = running.get(machine)!
     running.delete(machine)
     child.kill(signal)
-    expect((await ended).status, `the exit status of ${machine}`).toBe(signal === "SIGTERM" ? 0 : null)
+    // `runMain` ends with 130 if the program was only interrupted, and with 1 after a failure
+    expect((await ended).status, `the exit status of ${machine}`).toBe(signal === "SIGTERM" ? 130 : null)
   }
 
   /** Runs a script on the machine `a`. It must succeed. */
