@@ -80,18 +80,20 @@ describe("DistributedSort", () => {
     Effect.gen(function*() {
       const memory = Datasets.memory([["in", bytesOf(doubles)]])
       const reached = yield* Latch.make(false)
+      const stopped = yield* Latch.make(false)
       // b is stopped while it reads its split
       const datasets: Datasets.Datasets = {
         ...memory,
         read: (name, at, length) =>
           length > 1_000 && at > 0
-            ? Effect.andThen(reached.open, memory.read(name, at, length))
+            ? Effect.andThen(reached.open, stopped.whenOpen(memory.read(name, at, length)))
             : memory.read(name, at, length)
       }
       const { lives, sort } = yield* start(3, { datasets, patience: 25 })
       const job = yield* Effect.forkChild(sort.run({ kind: "float64", input: "in", output: "out" }))
       yield* reached.await
       yield* Scope.close(lives[1]!, Exit.void)
+      yield* stopped.open
       const { attempts, counts } = yield* Fiber.join(job)
       assert.isAtLeast(attempts, 2)
       assert.strictEqual(counts.length, 2)
