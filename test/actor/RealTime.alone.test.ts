@@ -17,7 +17,6 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import { Dispatcher, type Turns } from "synod/actor/Dispatcher"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import { settlingClock } from "synod/fibers/testClock"
 import * as Clocks from "synod/time/Clocks"
 import { vi } from "vitest"
 import { listen, pass as passOnTestClock, settle } from "./instances.js"
@@ -135,7 +134,7 @@ const scenario = Effect.gen(function*() {
   for (let i = 0; i < 6; i++) yield* pass("500 millis")
   yield* ActorRef.tell(ref, new Fall())
   for (let i = 0; i < 6; i++) yield* pass("500 millis")
-  yield* pass("10 seconds") // the crashes no longer count, and the backoff starts again
+  for (let i = 0; i < 10; i++) yield* pass("1 second") // the crashes no longer count, and the backoff starts again
   yield* ActorRef.tell(ref, new Fall())
   for (let i = 0; i < 4; i++) yield* pass("500 millis")
   yield* ActorRef.tell(ref, new Say({ word: "slowly" }))
@@ -202,7 +201,7 @@ const ownTurns: Turns = {
  * real timer, because a test that waits for it cannot move the time.
  */
 const onPlainClock = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
-  Effect.flatMap(settlingClock, (clock) => {
+  Effect.clockWith((clock) => {
     testClock = clock
     return Effect.provideService(
       effect,
