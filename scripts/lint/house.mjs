@@ -58,6 +58,18 @@ const useFibers = {
   })
 }
 
+/** `assert` of fast-check returns a promise. A test that drops it passes whatever the property says. */
+const awaitProperty = {
+  create: (context) => ({
+    ExpressionStatement({ expression: node }) {
+      const { object, property } = node.callee ?? {}
+      if (property?.name === "assert" && /^(FastCheck|fc?)$/.test(object.name)) {
+        context.report({ node, message: "Await or return this promise." })
+      }
+    }
+  })
+}
+
 /** The names by which code could learn that it runs in a check or on a TestClock. */
 const modeNames = /^(isCheck|isOnTestClock|isTestClock|asTestClock|isManual|production|onTestClock|inModel|inReplay)$/
 
@@ -88,6 +100,7 @@ const noAskingForMode = {
 export default {
   meta: { name: "house" },
   rules: {
+    "await-property": awaitProperty,
     "no-spread-push": noSpreadPush,
     "no-asking-for-mode": noAskingForMode,
     "no-wall-clock": noWallClock,

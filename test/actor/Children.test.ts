@@ -6,10 +6,10 @@ import { Children } from "synod/actor/internal/Children"
 const names = ["a", "b", "a-1", "a-2", "a-3", "a-9"]
 
 describe("Children", () => {
-  it("behave like a list, for given and generated names and for every lookup", () => {
+  it("behave like a list, for given and generated names and for every lookup", async () => {
     const pick = FastCheck.nat(5)
     const command = FastCheck.tuple(FastCheck.constantFrom("number", "number", "choose", "end", "look" as const), pick)
-    FastCheck.assert(FastCheck.property(FastCheck.array(command, { maxLength: 30 }), (commands) => {
+    await FastCheck.assert(FastCheck.property(FastCheck.array(command, { maxLength: 30 }), (commands) => {
       const children = new Children<Cell>()
       let expected: Array<Cell> = []
       const add = (name: string) => {

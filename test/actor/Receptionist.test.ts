@@ -107,7 +107,7 @@ type Command =
 const byPath = (a: ActorRef.ActorRef<never>, b: ActorRef.ActorRef<never>) => a.address.path < b.address.path ? -1 : 1
 
 describe("listings", () => {
-  it("law 49 for one node: the last announcement counts, whatever came before, and no empty key remains", () => {
+  it("law 49 for one node: the last announcement counts, whatever came before, and no empty key remains", async () => {
     const key = FastCheck.constantFrom("k", "l")
     const node = FastCheck.constantFrom("m", "n")
     const who = FastCheck.nat(3)
@@ -118,7 +118,7 @@ describe("listings", () => {
     )
     // a listing reads only the address of a running actor
     const ref = (path: string) => ({ address: { path } }) as Ref
-    FastCheck.assert(FastCheck.property(FastCheck.array(command, { maxLength: 40 }), (commands) => {
+    await FastCheck.assert(FastCheck.property(FastCheck.array(command, { maxLength: 40 }), (commands) => {
       const listings = new Listings({ inLoop: Effect.void })
       const mine = [0, 1, 2, 3].map((n) => ref(`here ${n}`))
       const theirs = { m: [0, 1, 2, 3].map((n) => ref(`m ${n}`)), n: [0, 1, 2, 3].map((n) => ref(`n ${n}`)) }

@@ -80,7 +80,7 @@ describe("refs that cross the network", () => {
       expect(yield* ask(far, new Total())).toBe(3)
     }))
 
-  it("addresses keep their value as text, whatever their names; other text is rejected", () => {
+  it("addresses keep their value as text, whatever their names; other text is rejected", async () => {
     const schema = Schema.toType(ActorRef.schema(counter()))
     expect(Schema.is(schema)({ address: {} })).toBe(false)
     const address = FastCheck.record({
@@ -88,7 +88,7 @@ describe("refs that cross the network", () => {
       path: FastCheck.array(FastCheck.string({ minLength: 1 }).filter((name) => !name.includes("/")), { minLength: 1 }),
       incarnation: FastCheck.maxSafeNat()
     })
-    FastCheck.assert(FastCheck.property(address, FastCheck.string(), ({ incarnation, node, path }, junk) => {
+    await FastCheck.assert(FastCheck.property(address, FastCheck.string(), ({ incarnation, node, path }, junk) => {
       const text = Places.textOf({ node: NodeId.make(node), path: `/${path.join("/")}`, incarnation })
       expect(Places.parse(text)).toEqual({ node, path: `/${path.join("/")}`, incarnation })
       const other = Places.parse(junk)

@@ -26,10 +26,10 @@ const read = (...words: ReadonlyArray<string>) => {
 
 const defaults = { others: [], count: 1, color: "red", tags: [], json: false }
 
-it("options and arguments may be in any order", () => {
+it("options and arguments may be in any order", async () => {
   const groups = [["a"], ["--count", "-3"], ["--tag=x=y"], ["--tag", "--json"], ["--json"]]
   const expected = { ...defaults, file: "a", count: -3, json: true }
-  FastCheck.assert(
+  await FastCheck.assert(
     FastCheck.property(FastCheck.shuffledSubarray(groups, { minLength: groups.length }), (order) => {
       const tags = order.flatMap((words) => words[0] === "--tag" ? ["--json"] : words[0] === "--tag=x=y" ? ["x=y"] : [])
       // a word after --json that means true or false is its value

@@ -40,9 +40,9 @@ describe("a failure of the demo", () => {
 })
 
 describe("text output", () => {
-  it("is one line for any input", () => {
+  it("is one line for any input", async () => {
     assert.strictEqual(oneLine("\u001b[31mred\u001b[0m\n\n next\r\u0007"), "red; next??")
-    FastCheck.assert(
+    await FastCheck.assert(
       FastCheck.property(FastCheck.string({ unit: "binary" }), (text) => {
         // oxlint-disable-next-line no-control-regex -- none of them may be left
         assert.notMatch(oneLine(text), /[\u0000-\u001f\u007f]/)

@@ -254,7 +254,7 @@ const time: FastCheck.Arbitrary<Input<never>> = f.oneof(
 )
 
 describe("the production driver and the simulated node", () => {
-  it("law 56: agree on a protocol with random effects", () => {
+  it("law 56: agree on a protocol with random effects", async () => {
     const input: FastCheck.Arbitrary<Input<Puppet>> = f.oneof(
       f.record({ _tag: f.constant("message" as const), message: orders }),
       f.record({ _tag: f.constant("request" as const), request: orders }),
@@ -262,7 +262,7 @@ describe("the production driver and the simulated node", () => {
       time
     )
     let longest = 0
-    f.assert(
+    await f.assert(
       f.property(f.array(input, { maxLength: 60, size: "max" }), (inputs) => {
         longest = Math.max(longest, compare(puppet, inputs))
       }),
@@ -271,7 +271,7 @@ describe("the production driver and the simulated node", () => {
     expect(longest).toBeGreaterThan(30)
   })
 
-  it("law 56: agree on Raft, for any messages of its peers", () => {
+  it("law 56: agree on Raft, for any messages of its peers", async () => {
     type Kv = Types.Raft<KeyValue.Store, KeyValue.Command, KeyValue.Result>
     const small = f.integer({ min: 0, max: 4 })
     const tagged = <T extends string>(tag: T) => f.constant(tag)
@@ -334,7 +334,7 @@ describe("the production driver and the simulated node", () => {
       { _tag: "disk" },
       { _tag: "message", message: { _tag: "Vote", term: 1, granted: true, preVote: false } }
     ]
-    f.assert(
+    await f.assert(
       f.property(f.boolean(), f.array(input, { maxLength: 80, size: "max" }), (leads, rest) => {
         const inputs = leads ? [...elected, ...rest] : rest
         longest = Math.max(longest, compare(protocol, inputs))

@@ -347,8 +347,8 @@ describe("TimerQueue", () => {
     { maxLength: 60, size: "max" }
   )
 
-  it("law: fires like a table of deadlines: in order, and never for a cancelled or replaced timer", () => {
-    FastCheck.assert(
+  it("law: fires like a table of deadlines: in order, and never for a cancelled or replaced timer", async () => {
+    await FastCheck.assert(
       FastCheck.property(script, (steps) => {
         const queue = new TimerQueue<string>()
         const twin = new Map<string, { at: number; armed: number }>()

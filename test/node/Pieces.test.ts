@@ -24,8 +24,8 @@ const inSteps = {
 }
 
 describe("Pieces", () => {
-  it("law: the pieces together are the encoding, none is longer than the largest step, and their buffer is reused", () => {
-    FastCheck.assert(
+  it("law: the pieces together are the encoding, none is longer than the largest step, and their buffer is reused", async () => {
+    await FastCheck.assert(
       FastCheck.property(FastCheck.array(FastCheck.nat(300_000), { maxLength: 12 }), (sizes) => {
         const value = sizes.map((size, i) => new Uint8Array(size).fill(i + 1))
         const all = Codecs.encodeSync(blobs, value)

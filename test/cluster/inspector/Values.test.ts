@@ -33,11 +33,11 @@ describe("the charts", () => {
 })
 
 describe("text", () => {
-  it("keeps the value of the JSON that it lays out for an edit", () => {
+  it("keeps the value of the JSON that it lays out for an edit", async () => {
     const json = FastCheck.json({ stringUnit: "binary" })
     const examples: Array<[string]> = [[JSON.stringify({ "a\\": ["\",:{ }", "\u202e\u{e0001}", {}, []] })]]
     const keepsValue = (text: string) => void expect(JSON.parse(indented(text))).toEqual(JSON.parse(text))
-    FastCheck.assert(FastCheck.property(json, keepsValue), { seed: 1, examples })
+    await FastCheck.assert(FastCheck.property(json, keepsValue), { seed: 1, examples })
     expect(indented(`{"b":9007199254740993,"1":[]}`)).toBe(`{\n  "b": 9007199254740993,\n  "1": []\n}`)
   })
 

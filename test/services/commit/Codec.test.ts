@@ -86,11 +86,11 @@ const store = f.tuple(f.array(f.tuple(text, text), { maxLength: 3 }), tx, writes
 ) => Stores.fold({ ...Stores.empty, values: PersistentMap.from(entries) }, { _tag: "Held", transaction, writes }))
 
 const holds = <A>(name: string, codec: Codec<A>, values: f.Arbitrary<A>): void =>
-  it(`${name}: decode(encode(x)) is x, and other bytes throw a CodecError`, () => {
-    f.assert(f.property(values, (value) => {
+  it(`${name}: decode(encode(x)) is x, and other bytes throw a CodecError`, async () => {
+    await f.assert(f.property(values, (value) => {
       expect(Canonical.encode(decodeSync(codec, encodeSync(codec, value)))).toBe(Canonical.encode(value))
     }))
-    f.assert(f.property(f.uint8Array({ maxLength: 40 }), (bytes) => {
+    await f.assert(f.property(f.uint8Array({ maxLength: 40 }), (bytes) => {
       try {
         decodeSync(codec, bytes)
       } catch (error) {

@@ -54,7 +54,7 @@ const problemsOf = (node: Described): ReadonlyArray<string> => {
         ? [
           "has objects as keys, which Effect 3 compares by reference and Effect 4 by their contents. " +
           "A stored collection with equal keys is refused. To keep all its entries, migrate from a Schema that reads it as an array " +
-          "(docs/reference/effect-3.md)."
+          "(docs/operations/upgrades.md#limits)."
         ]
         : []
     ]

@@ -88,4 +88,4 @@ const isOtherForm = (before: string, after: string): boolean =>
   before !== after && forms.some((names) => names.includes(before) && names.includes(after))
 
 const otherForm = " Within a collection of Effect, a Schema and its FromSelf form have other bytes. " +
-  "Use the form that wrote the values. docs/reference/effect-3.md has the equivalents of the forms of Effect 3."
+  "Use the form that wrote the values. docs/operations/upgrades.md has the equivalents of the forms of Effect 3."

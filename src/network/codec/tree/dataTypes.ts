@@ -182,7 +182,7 @@ type StoredResult = { readonly _tag: "Right"; readonly right: unknown } | {
 type Entry = readonly [unknown, unknown]
 
 const equalKeys = "two keys of a HashMap or HashSet are equal, which Effect 3 could store. " +
-  "To keep all entries, migrate from a Schema that reads the collection as an array (docs/reference/effect-3.md)"
+  "To keep all entries, migrate from a Schema that reads the collection as an array (docs/operations/upgrades.md#limits)"
 
 /** Effect 3 compared plain objects and arrays by reference, so it may have stored equal keys. To merge them would lose entries. */
 const hashed = <A, C extends Iterable<A>>(

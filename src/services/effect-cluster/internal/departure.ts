@@ -18,7 +18,6 @@ import * as Option from "effect/Option"
 import type * as Rpc from "effect/rpc/Rpc"
 import * as Microtask from "../../../fibers/Microtask.js"
 import { internals } from "../../../fibers/resumption.js"
-import { shielded } from "../../../fibers/Waits.js"
 import type { ConsensusService } from "../../consensus/ReplicatedStateMachine.js"
 
 type Storage = MessageStorage["Service"]
@@ -37,7 +36,7 @@ export const remoteCallsOf = (consensus: ConsensusService): RemoteCalls => {
 
 /** Ends the calls before the server closes. Their callers then poll the storage, as after the move of a shard. */
 export const redirect = (calls: RemoteCalls): Effect.Effect<void> =>
-  shielded(Effect.suspend(() => Effect.all(Array.from(calls), { discard: true })))
+  Effect.uninterruptible(Effect.suspend(() => Effect.all(Array.from(calls), { discard: true })))
 
 const againMillis = 10
 

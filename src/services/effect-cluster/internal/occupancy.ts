@@ -16,7 +16,7 @@ import * as Option from "effect/Option"
 import * as Rpc from "effect/rpc/Rpc"
 import type { CodecFor } from "effect/rpc/RpcSerialization"
 import * as Schema from "effect/Schema"
-import { makeMutex } from "../../../fibers/Waits.js"
+import * as Semaphore from "effect/Semaphore"
 
 /** The request that a busy entity sends to itself. It never leaves its runner. */
 export const Occupy = Rpc.make("synod/ActorEntity/Occupy")
@@ -56,7 +56,7 @@ export const make = (
       isOccupied = isBusy()
       return isOccupied ? Effect.andThen(progress, untilIdle) : Effect.void
     })
-    const alone = makeMutex()
+    const alone = Semaphore.makeUnsafe(1).withPermit
     return {
       occupy: alone(
         Effect.map(Effect.suspend(() => isOccupied ? Effect.void : Effect.exit(request)), () => isOccupied)

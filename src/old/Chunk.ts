@@ -1,2 +1,0 @@
-export * from "effect/Chunk"
-export { fromArrayUnsafe as unsafeFromArray, lastUnsafe as unsafeLast } from "effect/Chunk"

@@ -1,2 +1,0 @@
-export * from "effect/DateTime"
-export { makeUnsafe as unsafeMake } from "effect/DateTime"

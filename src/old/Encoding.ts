@@ -1,1 +1,0 @@
-export { decode as decodeBase64, encode as encodeBase64 } from "effect/encoding/Base64"

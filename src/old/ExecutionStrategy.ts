@@ -1,2 +1,0 @@
-export const parallel = "parallel"
-export const sequential = "sequential"

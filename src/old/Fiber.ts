@@ -1,2 +1,0 @@
-export * from "effect/Fiber"
-export { type Fiber as RuntimeFiber } from "effect/Fiber"

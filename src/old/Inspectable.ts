@@ -1,2 +1,0 @@
-export { formatJson as stringifyCircular } from "effect/Formatter"
-export * from "effect/Inspectable"

@@ -1,1 +1,0 @@
-export { exponentialBoundaries as exponential } from "effect/Metric"

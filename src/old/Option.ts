@@ -1,2 +1,0 @@
-export * from "effect/Option"
-export { fromNullishOr as fromNullable } from "effect/Option"

@@ -1,2 +1,0 @@
-export * from "effect/Sink"
-export { unwrap as unwrapScoped } from "effect/Sink"

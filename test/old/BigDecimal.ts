@@ -1,2 +1,0 @@
-export * from "effect/BigDecimal"
-export { fromStringUnsafe as unsafeFromString } from "effect/BigDecimal"

@@ -1,2 +1,0 @@
-export { combine as parallel, hasFails as isFailure } from "effect/Cause"
-export * from "../../src/old/Cause.js"

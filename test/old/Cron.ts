@@ -1,2 +1,0 @@
-export * from "effect/Cron"
-export { parseUnsafe as unsafeParse } from "effect/Cron"

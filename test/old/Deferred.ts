@@ -1,2 +1,0 @@
-export { makeUnsafe as unsafeMake } from "effect/Deferred"
-export * from "../../src/old/Deferred.js"

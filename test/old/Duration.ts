@@ -1,2 +1,0 @@
-export { divideUnsafe as unsafeDivide } from "effect/Duration"
-export * from "../../src/old/Duration.js"

@@ -1,2 +1,0 @@
-export * from "effect/HashMap"
-export { getUnsafe as unsafeGet } from "effect/HashMap"

@@ -1,2 +1,0 @@
-export { runPromiseWith as runPromise } from "effect/Effect"
-export * from "../../src/old/Runtime.js"
