@@ -2,7 +2,7 @@
  * A reference model of the actor system: mailboxes are arrays, a handler is a case of a switch, and time is a number.
  * Random commands run on the model and on the runtime, and the test compares everything observable after each of them.
  */
-import { afterAll, describe, expect, it } from "@effect/vitest"
+import { afterAll, describe, expect } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

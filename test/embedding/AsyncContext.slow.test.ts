@@ -32,7 +32,7 @@ import {
   Step,
   until
 } from "./actors.js"
-import { as, expectOwnContexts, makeStorage, users } from "./requests.js"
+import { as, expectOwnContexts, makeStorage } from "./requests.js"
 
 const provide = (layer, wait) =>
   Effect.map(Layer.build(layer), (services) => (user) => Effect.provide(wait(user), services))

@@ -133,16 +133,21 @@ describe("the event loop", () => {
   it.live("turns while a fiber spins", () => Effect.raceFirst(Microtask.forever(Effect.void), Effect.sleep(1)))
 })
 
-it.live.each(["forkChild", "forkDetach"] as const)(
+it.live.each(
+  [
+    ["forkChild", Microtask.forkChild, Effect.forkChild],
+    ["forkDetach", Microtask.forkDetach, Effect.forkDetach]
+  ] as const
+)(
   "the child that %s makes in an uninterruptible region runs to its end",
-  (name) =>
+  ([, ours, plain]) =>
     Effect.gen(function*() {
       const endOf = Effect.fnUntraced(function*(fork) {
         const child = yield* Effect.uninterruptible(fork(settle))
         yield* Fiber.interrupt(child)
         return child.pollUnsafe()._tag
       })
-      expect([yield* endOf(Microtask[name]), yield* endOf(Effect[name])]).toEqual(["Success", "Failure"])
+      expect([yield* endOf(ours), yield* endOf(plain)]).toEqual(["Success", "Failure"])
     })
 )
 

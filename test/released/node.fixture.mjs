@@ -3,7 +3,7 @@
 // The parent sends `{ id, name, args }` for one of the `commands`, and gets `{ id, value }` or `{ id, error }`. It also gets
 // `{ began, key }` for each attempt of an activity, a task or a held part of a transaction.
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Effect, Schema, Schedule, Runtime, Exit, Cause, Layer } from "effect"
+import { Effect, Schema, Schedule, Exit, Cause, Layer } from "effect"
 import { Workflow, DurableDeferred, Activity, DurableClock } from "effect/workflow"
 import process from "node:process"
 import { Actor, ActorNode, ClusterNode, DurableActor, KeyValue, Task } from "synod"
@@ -124,7 +124,7 @@ const commands = {
 }
 
 const serve = Effect.gen(function*() {
-  const run = Runtime.runPromiseExit(yield* Effect.context())
+  const run = Effect.runPromiseExitWith(yield* Effect.context())
   process.on("message", async ({ args, id, name }) => {
     const exit = await run(commands[name](...args))
     process.send(Exit.isSuccess(exit) ? { id, value: exit.value } : { id, error: Cause.pretty(exit.cause) })

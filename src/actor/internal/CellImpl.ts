@@ -19,7 +19,7 @@ import type { Children } from "./Children.js"
 import { Declared, declared, isRequest } from "./DeclaredFailures.js"
 import type { DispatchLoop, Runnable } from "./DispatchLoop.js"
 import { Answered, Ask, askTag, Delivery, isAsked, isSpecial, Note, noteTag, type Watcher } from "./Envelope.js"
-import { type AnyExit, type AnyFiber, type References, type Resume } from "./fiber.js"
+import { type AnyExit, type AnyFiber, type References } from "./fiber.js"
 import { asState, isGenerator } from "./generators.js"
 import type { Table } from "./Handlers.js"
 import * as Lifecycle from "./Lifecycle.js"
@@ -365,7 +365,7 @@ export class CellImpl implements Cell, Runnable {
     return this.parked ??= Effect.callback(this.register.bind(this))
   }
 
-  private register(resume: Resume): void {
+  private register(): void {
     if (this.isHere) this.status = RUNNING
     else if (this.isBatchOpen || this.mailbox.length > 0 || this.isDone()) {
       // Effect may have run other fibers since `next`

@@ -88,7 +88,7 @@ it("reads each value as it was written", () => {
     [Schema.Struct({ a: Schema.optional(Schema.Int), b: Schema.UndefinedOr(Schema.Int) }), { b: undefined }],
     [treeOf(), { below: [{ below: [] }] }],
     [Sold, new Sold({ seat: 1 })],
-    [Schema.Union([...errors.map((error) => error.constructor.schema)]), ...errors]
+    [Schema.Union(errors.map((error) => error.constructor.schema)), ...errors]
   ]
   for (const [schema, ...values] of cases) {
     const codec = answerOf(schema)

@@ -49,9 +49,9 @@ export const hidden = {
   "in a union": { ...plain, schemaOf: (key) => Schema.Union([Schema.Struct({ a: Schema.Int }), recordOf(key)]) },
   "in a union of Options": {
     schemaOf: (key) =>
-      Schema.Union([
-        ...[Schema.Struct({ a: Schema.Int }), recordOf(key)].map((of) => Schema.Struct({ o: Schema.Option(of) }))
-      ]),
+      Schema.Union(
+        [Schema.Struct({ a: Schema.Int }), recordOf(key)].map((of) => Schema.Struct({ o: Schema.Option(of) }))
+      ),
     wrap: (record) => ({ o: Option.some(record) }),
     unwrap: ({ o }) => o.value
   }
