@@ -268,7 +268,7 @@ const fiberOwners =
 /** `it.check` runs a check of actors, which builds on the rest of `lab/testing`. */
 const vitest = "^src/lab/testing/Vitest\\.ts$"
 
-const gatewayClient = "^src/durable/gateway/(ActorClient|internal/(client/|rpc/group|routes/wire))"
+const gatewayClient = "^src/durable/gateway/(ActorClient|internal/(client/|rpc/(group|readFrames)|routes/wire))"
 
 /** The check of Effect's version runs actors, and precedes the opening of a folder or a port. */
 const versionCheck = ["^src/actor/internal/untestedEffect\\.ts$"]
