@@ -67,6 +67,9 @@ export const setup = (project: TestProject): void => {
 export const compiledSource: Plugin = {
   name: "compiled source",
   enforce: "pre",
+  // vitest caches a file with its resolved imports. Runs with different folders would mix two copies of src.
+  configureVitest: ({ defineCacheKeyGenerator }) =>
+    defineCacheKeyGenerator(() => process.env["SYNOD_COMPILED"] === undefined ? undefined : false),
   resolveId: (id, importer) => {
     if (id === "synod") return `${folder}index.js`
     if (id.startsWith("synod/")) return `${folder}${sourceOf(id.slice("synod/".length))}.js`
