@@ -136,8 +136,8 @@ export const replaceService = <I, S>(fiber: Fiber.Fiber<unknown, unknown>, tag: 
   fiber.setContext(Context.add(fiber.context, tag, service))
 
 /**
- * The fiber keeps the surroundings until it ends, and so do those that it forks. The operators of Effect would copy all its
- * context twice for each of them, which costs more than most handlers.
+ * The fiber keeps the surroundings until it ends, and so do those that it forks. The operators of Effect would set and
+ * restore the context once for each of them.
  */
 export const surrounded = <A, E, R>(
   effect: Effect.Effect<A, E, R>,

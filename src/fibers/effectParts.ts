@@ -1,4 +1,3 @@
-/** The private parts of Effect that Synod uses, and the kinds of their values. `null` is a part that is not in use. */
 /** The private parts of Effect that Synod uses, and the versions in which it has tested them. */
 import * as Effect from "effect/Effect"
 
@@ -21,6 +20,7 @@ export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   yieldNow: ["function"],
   interruptible: ["boolean"],
   _stack: ["array"],
+  _children: ["undefined", "object"],
   _asyncContext: ["undefined", "object"],
   _running: ["boolean"],
   _deferredInterrupt: ["boolean"],

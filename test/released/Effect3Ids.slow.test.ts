@@ -1,12 +1,13 @@
 /** A key has one execution, whether a message names it by the id of Effect 3 or by that of Effect 4. */
-import { Deferred, Effect, Fiber, Random } from "effect"
+import { Deferred, Effect, Fiber, Layer, Random } from "effect"
 import { Activity, DurableDeferred } from "effect/workflow"
 import { DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
+import { OldIds } from "synod/durable/workflows/internal/effect3/OldIds"
 import { Execution, Signal } from "synod/durable/workflows/internal/execution/declaration"
 import { executionIdOf, oldIdOf } from "synod/durable/workflows/internal/execution/ids"
-import { describe, expect } from "vitest"
+import { describe, expect, it } from "vitest"
 import { ask } from "../durable/actors/bank.js"
 import { deadLetters, post, puppet, range, together } from "../durable/actors/stage.js"
 import { all } from "../durable/actors/worker.js"
@@ -148,6 +149,43 @@ story("an old body signals an execution that has begun since", function*(office)
   ], options)
   yield* a.run(Effect.andThen(start("fresh", Parcel), go("gets a child later")))
   expect(yield* inTime(a, finish("fresh", Parcel))).toBe("from the old one")
+}, { crashes: true })
+
+story("a token with an old id reaches an execution that has begun since", function*(office) {
+  const { layers } = yield* thawed(office)
+  const a = yield* office.host("a", layers, options)
+  const payload = { customer: "bob", month: 0 }
+  const executionId = oldIdOf("Invoice", "BOB/1")
+  const token = DurableDeferred.tokenFromExecutionId(signalOf("go"), { workflow: Invoice, executionId })
+  yield* a.run(Effect.andThen(Invoice.execute(payload, { discard: true }), Effect.sleep("30 seconds")))
+
+  yield* a.run(DurableDeferred.succeed(signalOf("go"), { token, value: "paid" }))
+  expect(yield* inTime(a, Invoice.execute(payload))).toBe("paid")
+  expect(yield* a.run(earlyOnes)).not.toContain(executionId)
+}, { crashes: true })
+
+it("an old body gets another hash only for the id of a workflow", () => {
+  const ids = new OldIds({ hasRegistered: (name) => name === "Order" })
+  expect(["5:Order:a:b", "3:ann:100", "2:30:00"].map((text) => ids.textFor(text))).toEqual([
+    "Order-a:b",
+    undefined,
+    undefined
+  ])
+})
+
+story("an old body derives the old id of a workflow whose layer comes late", function*(office) {
+  yield* thawed(office)
+  const derived = new Set()
+  const parent = body(function*() {
+    derived.add(yield* Parcel.executionId({ id: "x" }))
+    yield* Activity.make({ name: "first", execute: Effect.void })
+    return yield* wait("go")
+  }, Order)
+  const late = Layer.unwrap(Effect.as(Effect.sleep("4 seconds"), body(function*() {}, Parcel)))
+  const early = Layer.effectDiscard(go("gets a child later"))
+  const a = yield* office.host("a", [late.pipe(Layer.provide(early), Layer.provide(parent))], options)
+  yield* inTime(a, finish("gets a child later", Order))
+  expect([...derived]).toEqual([oldIdOf("Parcel", "x")])
 }, { crashes: true })
 
 story("the first signal counts, although only the start tells that both ids have one key", function*(office) {

@@ -26,7 +26,7 @@ class CurrentActor extends Context.Service<CurrentActor, Cell>()("synod/actor/Cu
 
 /** Effect keeps the children of a fiber in a private field. */
 const childrenOf = (fiber: AnyFiber): ReadonlyArray<AnyFiber> => [
-  ...(fiber as { readonly _children?: Set<AnyFiber> | null })._children ?? []
+  ...(fiber as { readonly _children?: Set<AnyFiber> })._children ?? []
 ]
 
 /** The children that the fiber of an actor had before its present handler. Only actors that may resume have an entry. */
@@ -45,8 +45,8 @@ const loop = (cell: Cell): Effect.Effect<void, unknown, unknown> =>
   })
 
 /**
- * Starts the fiber of an actor instance synchronously, until it first waits. A forked fiber would pass through the
- * scheduler, which keeps a runner of 0.4 KB for each such fiber. The fiber is interruptible even if its spawner is not.
+ * Starts the fiber of an actor instance synchronously, until it first waits.
+ * It is interruptible even if its spawner is not.
  */
 export const startFiber = (cell: Cell, begin: Effect.Effect<unknown, unknown, unknown> | undefined): void =>
   startProgram(cell, begin === undefined ? loop(cell) : Effect.andThen(begin, loop(cell)))

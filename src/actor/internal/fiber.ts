@@ -42,7 +42,7 @@ export const makeFiber = (
 
 /**
  * Runs an effect in a new or parked fiber, synchronously until it first waits. A pending interruption ends the fiber at
- * this effect, so the interruptor of the parked fiber is removed.
+ * this effect.
  */
 export const runNow = (fiber: AnyFiber, effect: Program): void => internals(fiber).evaluate(effect)
 
@@ -112,7 +112,7 @@ export const canWait = (fiber: AnyFiber): boolean => fiber.cache.scheduler.execu
 /** Waits until a fiber has ended, and ignores its result. */
 export const ended = (fiber: AnyFiber): Effect.Effect<void> => Effect.asVoid(Microtask.awaitFiber(fiber))
 
-/** Reads all fibers first, because an interrupted one ends at once and may change the collection. */
+/** Interrupts the fibers that the collection has now, and waits for their end. */
 export const interruptAll = (fibers: Iterable<AnyFiber>): Effect.Effect<void> =>
   Effect.suspend(() => {
     const all = [...fibers]

@@ -33,7 +33,7 @@ export const whileAsked = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effe
         return Effect.flatMap(end, (exit) =>
           left && Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)
             ? Effect.die(askerGone)
-            : Effect.andThen(Effect.void, exit))
+            : exit)
       })
     )
   })

@@ -6,7 +6,7 @@ import type * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import { errorsOf } from "../../../fibers/Causes.js"
-import { iterationOf, repetitionsOf } from "../../../fibers/Loops.js"
+import { iterationOf } from "../../../fibers/Loops.js"
 
 export interface Retry {
   readonly fiber: AnyFiber
@@ -32,7 +32,7 @@ export class RetryWatch {
     if (context === this.lastContext) return
     this.lastContext = context
     const iteration = iterationOf(context)
-    const count = repetitionsOf(iteration)
+    const count = iteration.attempt
     if (count === 0 || this.seen.has(iteration)) return
     this.seen.add(iteration)
     const [{ input: error }, last] = [iteration, this.lastFailures.get(fiber)]

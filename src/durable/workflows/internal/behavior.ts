@@ -10,7 +10,7 @@ import { trustedTypes } from "../../actors/internal/schemas/ActorType.js"
 import { draftOf } from "../../actors/internal/step/self.js"
 import { attempt } from "./attempt.js"
 import { presentation } from "./checks.js"
-import { addAliases, routed, routedStart } from "./effect3/routing.js"
+import { addAliases, moved, routed, routedStart } from "./effect3/routing.js"
 import { WorkflowEngine } from "./effectWorkflows.js"
 import { CurrentEngine, Engine } from "./Engine.js"
 import { type State, typeName, workflowIn } from "./execution/data.js"
@@ -99,6 +99,7 @@ const handlersOf = (self: Self) => {
     Release: silent(permits.release),
     Review: silent(permits.review),
     AddAliases: answering(addAliases),
+    Moved: silent(moved),
     Fire: silent(handlers.fire),
     Expire: silent(handlers.expire),
     Unclaimed: silent(handlers.unclaimed),

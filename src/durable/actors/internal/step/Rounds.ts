@@ -7,7 +7,7 @@ import type * as Context from "effect/Context"
 import { constTrue } from "effect/Function"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import { errorsOf } from "../../../../fibers/Causes.js"
-import { betweenTries, firstRound, isBetweenTries, iterationOf, repetitionsOf } from "../../../../fibers/Loops.js"
+import { betweenTries, firstRound, isBetweenTries, iterationOf } from "../../../../fibers/Loops.js"
 import { replaceService } from "../../../../fibers/Surroundings.js"
 
 type Iteration = ReturnType<typeof iterationOf>
@@ -92,7 +92,7 @@ export class Rounds {
 
   private enter(fiber: AnyFiber, context: Context.Context<never>, outer: Round, left: Round | undefined): Round {
     const iteration = iterationOf(context)
-    const repetitions = this.seen.has(iteration) ? 0 : repetitionsOf(iteration)
+    const repetitions = this.seen.has(iteration) ? 0 : iteration.attempt
     if (repetitions === 0) {
       return { iteration, outer: isBetweenTries(context) ? undefined : outer, loop: {}, repetitions }
     }

@@ -139,7 +139,7 @@ export class Replay implements Line {
     const epoch = { env } as Epoch
     const run = new Run({
       engine,
-      oldIds: oldIdsOf(state),
+      oldIds: oldIdsOf(engine, state),
       link,
       place: placeOf(undefined),
       origin: new Origin(epoch, actorKey(typeName, actorId), () => ({ name: "" })),

@@ -135,7 +135,13 @@ const keyOf = Effect.fnUntraced(function*(engine: Engine, stored: Collections) {
   return plainKeyOf(id, payload) ?? (yield* Effect.catch(
     computedKeyOf(engine, id, { payload, version }),
     ({ detail, reason }) =>
-      reason === "Misfit" && hasEnded(status) ? Effect.succeed(undefined) : Effect.fail(new Error(detail))
+      reason === "Misfit" && hasEnded(status)
+        ? Effect.succeed(undefined)
+        : Effect.fail(
+          new Error(
+            reason === "Misfit" ? `${detail}. Deploy a Schema that reads it, or terminate that execution` : detail
+          )
+        )
   ))
 })
 

@@ -6,7 +6,7 @@
  * |---|---|---|
  * | an execution or a mark | the old id | the payload of a start, or else from `aliases.ts` |
  * | only signals, and the first start comes with the new id | the old id | its `otherId` |
- * | anything else | the new id | its `otherId` and `hasMoved`, once it has passed a start on |
+ * | anything else | the new id | its `otherId` and `hasMoved`, after a start or `Moved` |
  *
  * Only the actor of the new id decides. That of the old id opens an execution only for a start from that actor, and only while it
  * still has its signals. It gives those away in the step in which it passes any other start on. So two starts never both open one.
@@ -34,7 +34,7 @@ import type { Step } from "../execution/Step.js"
 import { persistently } from "../retries.js"
 import { aliasOf, readActor, writeAliases } from "./aliases.js"
 import { computedKeyOf, plainKeyOf } from "./keys.js"
-import { type AddAliases, isComplete, type Progress } from "./messages.js"
+import { type AddAliases, isComplete, Moved, type Progress } from "./messages.js"
 
 type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
 
@@ -106,17 +106,27 @@ const placeOfStart = Effect.fnUntraced(function*(step: Step, message: Start) {
   const oldId = actorIdOf(workflow, oldIdOf(workflow, key))
   if (self.id === oldId) {
     if (status === "early" && message.via === newId) return undefined
-    yield* handOverSignals(step, newId)
-    pointTo(step, newId)
-    step.set({ hasMoved: true })
+    yield* moved(step, { newId })
     return newId
   }
 
   const other = yield* statusAt(step, oldId)
-  if (other === "absent") return undefined
+  if (other === "absent") {
+    // a token with the old id may be in a history, or in another system
+    if (message.via !== oldId) self.send(Execution, oldId, new Moved({ newId }))
+    return undefined
+  }
   yield* handOverSignals(step, oldId)
   if (other === "early" || status === "early") pointTo(step, oldId)
   return oldId
+})
+
+/** Lets the actor of an old id pass on the signals that it has, and all later messages. */
+export const moved = Effect.fnUntraced(function*(step: Step, { newId }: { readonly newId: string }) {
+  if (step.isOpen || step.isOver) return
+  yield* handOverSignals(step, newId)
+  pointTo(step, newId)
+  step.set({ hasMoved: true })
 })
 
 const handOverSignals = Effect.fnUntraced(function*(step: Step, to: string) {

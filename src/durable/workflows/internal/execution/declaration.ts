@@ -221,7 +221,8 @@ export const Execution = make(typeName, {
     Join,
     Troubled,
     ItemTroubled,
-    aliases.AddAliases
+    aliases.AddAliases,
+    aliases.Moved
   ],
   private: [OnEffect4, Fire, Expire, Quarantined, permits.Review, Unclaimed, Dropped],
   jobs: [Run],

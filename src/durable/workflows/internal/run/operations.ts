@@ -4,7 +4,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import { iterationOf, repetitionsOf } from "../../../../fibers/Loops.js"
+import { iterationOf } from "../../../../fibers/Loops.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import {
@@ -121,7 +121,7 @@ const resultOfWork = (scene: Scene, key: string, turn: Turn | null): Effect.Effe
     Effect.die(new Error(`${describeKey(key)} ${cause}, and never runs again under its idempotency key. ${remedy}`))
 
   const iteration = iterationOf(Fiber.getCurrent()!.context) // a fiber waits
-  if (failed.has(key) && (repetitionsOf(iteration) > 0 || (within?.attempt ?? 1) > 1)) {
+  if (failed.has(key) && (iteration.attempt > 0 || (within?.attempt ?? 1) > 1)) {
     const place = isItem(key) ? "the worker's function" : "the child"
     return refuse("is retried after it has failed", `Put the retry into ${place}, or give each attempt its own key`)
   }
