@@ -16,17 +16,21 @@ import type * as Scope from "effect/Scope"
 import type { SqlError } from "effect/sql/SqlError"
 import { Buffer } from "node:buffer"
 import type { Duplex } from "node:stream"
+import { TLSSocket } from "node:tls"
 import * as Microtask from "../fibers/Microtask.js"
 import { atomically, callback, type Done, type Query, sqlError, untyped } from "./client.js"
 import type { Rows } from "./columns.js"
 import type { Login } from "./login.js"
 import { closedEarly, openSocket } from "./socket.js"
+import { codeOf, reasonOf } from "./sql.js"
 
 /** The reason of an error on a connection that broke while nobody used it. */
 export const unsent = "the connection was closed before the statement was sent"
 
 const queryCanceled = "57014"
 const unknownStatement = "26000"
+/** A wrong password has another code, so it is not sent again in plain text. */
+const notAdmitted = "28000"
 
 /** Programs that never connect do not load the driver. */
 const load = () => Promise.all([import("@effect/sql-pg/PgConnection"), import("@effect/sql-pg/PgTypes")])
@@ -37,20 +41,44 @@ export const openLink = (login: Login): Effect.Effect<Link, SqlError, Scope.Scop
     const [{ make }, { makeRegistry }] = yield* Effect.promise(load)
     const given = login.config.password
     const password = Effect.isEffect(given) ? yield* given : given
-    const socket = yield* openSocket(login)
-    const remarks = new Remarks(socket, login)
-    // only a cancellation would ask for a second stream, and `query` is never interrupted
-    const stream = (): Duplex => {
-      if (socket.destroyed) throw closedEarly()
-      return socket
-    }
     const types = makeRegistry() // an application may replace the global codecs for its own tables
-    const connection = yield* make({ ...login.config, types, password, stream, ssl: false, connectTimeout: Infinity })
-    return new Link(connection, socket, login, remarks)
+    const logIn = (socket: Duplex) => {
+      const remarks = new Remarks(socket, login)
+      // only a cancellation would ask for a second stream, and `query` is never interrupted
+      const stream = (): Duplex => {
+        if (socket.destroyed) throw closedEarly()
+        return socket
+      }
+      return Effect.map(
+        make({ ...login.config, types, password, stream, ssl: false, connectTimeout: Infinity }),
+        (connection) => new Link(connection, socket, login, remarks)
+      )
+    }
+
+    const tls = login.tls()
+    const socket = yield* openSocket(login, tls)
+    if (!tls.isOptional || !(socket instanceof TLSSocket)) return yield* logIn(socket)
+
+    // as in libpq, because `pg_hba.conf` may admit the role only without TLS
+    const plainly = Effect.flatMap(openSocket(login, { ...tls, ssl: false }), logIn)
+    return yield* Effect.catchIf(
+      logIn(socket),
+      isNotAdmitted,
+      (first) => Effect.mapError(plainly, (second) => isNotAdmitted(second) ? bothRefusals(first, second) : second)
+    )
   }).pipe(Effect.timeoutOrElse({
     duration: login.connectMillis,
     orElse: () => Effect.fail(sqlError("the connection timed out"))
   }))
+
+const isNotAdmitted = (error: SqlError): boolean => codeOf(error) === notAdmitted
+
+/** Either of them may be the one that a person must correct. */
+const bothRefusals = (encrypted: SqlError, plain: SqlError): SqlError => {
+  if (reasonOf(encrypted) === reasonOf(plain)) return encrypted
+  const message = `${reasonOf(encrypted)}; without TLS: ${reasonOf(plain)}`
+  return sqlError(message, Object.assign(new Error(message), { code: notAdmitted }))
+}
 
 export class Link {
   private readonly ending = Promise.withResolvers<void>()

@@ -43,6 +43,7 @@ export class Pool {
   private readonly idle: Array<Link> = []
   private readonly waiting = new Set<Waiter>()
   private isClosed = false
+  private isServing = false
 
   constructor(private readonly login: Login, private readonly limits: Limits) {}
 
@@ -89,12 +90,19 @@ export class Pool {
     this.serve()
   }
 
+  /** A waiter that has given up releases the connection at once. The loop then goes on, so that the stack does not grow. */
   private serve(): void {
-    for (const waiter of this.waiting) {
-      if (this.isExhausted && !this.isClosed) return
-      this.waiting.delete(waiter)
-      clearTimeout(waiter.timer)
-      this.take(waiter.onTaken)
+    if (this.isServing) return
+    this.isServing = true
+    try {
+      for (const waiter of this.waiting) {
+        if (this.isExhausted && !this.isClosed) return
+        this.waiting.delete(waiter)
+        clearTimeout(waiter.timer)
+        this.take(waiter.onTaken)
+      }
+    } finally {
+      this.isServing = false
     }
   }
 

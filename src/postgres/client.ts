@@ -6,6 +6,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import { format } from "effect/Formatter"
 import * as Result from "effect/Result"
 import type { Connection, Row } from "effect/sql/SqlConnection"
 import { SqlError, UnknownError } from "effect/sql/SqlError"
@@ -25,14 +26,19 @@ export interface Query {
 export const sqlError = (message: string, cause: unknown = new Error(message)): SqlError =>
   new SqlError({ reason: new UnknownError({ cause, message }) })
 
+/** Keeps the text of a defect that is no `Error`, such as the `ConfigError` of an Effect that computes a password. */
+export const toSqlError = (cause: unknown): SqlError =>
+  cause instanceof SqlError
+    ? cause
+    : sqlError("The client failed", cause instanceof Error ? cause : new Error(format(cause), { cause }))
+
 /** Runs an effect whose defects count as errors of the client. */
 export const callback = <A>(effect: Effect.Effect<A, SqlError>, done: Done<A>, signal?: AbortSignal): void =>
   void Effect.runCallback(effect, {
     signal,
     onExit: (exit) => {
       if (Exit.isSuccess(exit)) return done(Result.succeed(exit.value))
-      const cause = Cause.squash(exit.cause)
-      done(Result.fail(cause instanceof SqlError ? cause : sqlError("The client failed", cause)))
+      done(Result.fail(toSqlError(Cause.squash(exit.cause))))
     }
   })
 

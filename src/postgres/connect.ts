@@ -13,7 +13,6 @@ import * as Reactivity from "effect/reactivity/Reactivity"
 import * as SqlClient from "effect/sql/SqlClient"
 import type { Connection } from "effect/sql/SqlConnection"
 import type { SqlError } from "effect/sql/SqlError"
-import { clampedMillis } from "../fibers/clamping.js"
 import { buildFresh } from "../fibers/Instances.js"
 import * as Microtask from "../fibers/Microtask.js"
 import { budgetOf, type Demand } from "./budget.js"
@@ -28,14 +27,13 @@ import { awaitDatabase, startMillisOf } from "./start.js"
 
 /** Waits up to `startMillis` until the server answers as a primary. With a `demand`, it is the client of a whole node. */
 export const layerClient = (
-  connection: PgClients.PgPoolConfig,
+  config: PgClients.PgPoolConfig,
   startMillis = startMillisOf(),
   demand?: Demand
 ): Layer.Layer<PgClients.PgClient, SqlError> =>
   Layer.effect(
     PgClients.PgClient,
     Effect.gen(function*() {
-      const config = { ...connection, connectTimeout: connection.connectTimeout ?? "5 seconds" }
       // only Effect's client has this hook
       if ("onAcquire" in config) {
         yield* checkTls(config)
@@ -46,7 +44,7 @@ export const layerClient = (
       const budget = demand && (yield* budgetOf(driver, demand))
       const { pool } = budget?.common ?? (yield* openPool(driver, undefined))
       const client = yield* clientOver(pool, driver.login)
-      const runner = new Runner(borrowed(client), clampedMillis(config.connectTimeout))
+      const runner = new Runner(borrowed(client), driver.login.connectMillis)
       yield* awaitDatabase(runner.run(`SELECT ${standby}`), startMillis)
       ownClients.set(client, budget === undefined ? driver : { ...driver, budget })
       return client

@@ -4,17 +4,23 @@
  * @internal
  */
 import type * as PgClient from "@effect/sql-pg/PgClient"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import * as Result from "effect/Result"
+import * as Scheduler from "effect/Scheduler"
+import * as Scope from "effect/Scope"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
-import { createSecureContext } from "node:tls"
+import { createSecureContext, TLSSocket } from "node:tls"
 import * as ObservedLog from "../fibers/ObservedLog.js"
+import * as Requests from "../fibers/Requests.js"
 import { sqlError } from "./client.js"
 import { onlyRow, reading, type Row, text } from "./columns.js"
 import { openLink } from "./Link.js"
 import { type Login, makeLogin, settingsOf, withoutTls } from "./login.js"
+import { mayPass } from "./refusal.js"
 import { Runner } from "./runner.js"
 import type { Driver } from "./sessions.js"
 import { borrowed } from "./sessions.js"
@@ -59,6 +65,17 @@ export const checkClient = (sql: SqlClient): Effect.Effect<void, SqlError> => {
   return config === undefined ? Effect.void : checkTls(config)
 }
 
+/** A pool opens connections outside of any fiber, in real time, and long after the present request. */
+const lasting = (context: Context.Context<never>): Context.Context<never> =>
+  Context.omit(Clock.Clock, Scheduler.Scheduler, Scope.Scope)(Requests.strip(context))
+
+/** An Effect that computes the password keeps the present services, such as the `ConfigProvider`. */
+const withServices = (config: PgClient.PgPoolConfig): Effect.Effect<PgClient.PgPoolConfig> =>
+  Effect.map(Effect.context<never>(), (context) =>
+    Effect.isEffect(config.password)
+      ? { ...config, password: Effect.provideContext(config.password, lasting(context)) }
+      : config)
+
 /** Logs the settings of TLS that contradict each other. */
 const loginOf = (config: PgClient.PgPoolConfig): Effect.Effect<Login, SqlError> =>
   Effect.tap(checking(() => makeLogin(config)), (login) => {
@@ -80,16 +97,26 @@ export const withTlsInOption = (config: PgClient.PgPoolConfig): Effect.Effect<Pg
     if (!isOptional) return { ...bare, ssl }
 
     // the client cannot both accept any certificate and do without one, so the server is asked once
-    const question = Effect.timeoutOrElse(Effect.scoped(Effect.flatMap(openPlain(login), offersTls)), {
+    const question = Effect.timeoutOrElse(usesTls(login), {
       duration: probeMillis,
       orElse: () => Effect.fail(sqlError("no answer in time"))
     })
     return { ...bare, ssl: login.isTcp && (yield* awaitDatabase(question, startMillisOf())) && ssl }
   })
 
+/** Whether the server offers TLS, and does not need plain text for this login. The client reports a refused login itself. */
+const usesTls = (login: Login): Effect.Effect<boolean, SqlError> =>
+  Effect.gen(function*() {
+    if (!(yield* Effect.scoped(Effect.flatMap(openPlain(login), offersTls)))) return false
+    return yield* Effect.scoped(Effect.map(openLink(login), ({ socket }) => socket instanceof TLSSocket)).pipe(
+      Effect.catchIf((error) => !mayPass(error), () => Effect.succeed(true)),
+      Effect.catchDefect(() => Effect.succeed(true))
+    )
+  })
+
 /** Fails if a setting cannot be honoured. */
 export const makeDriver = (config: PgClient.PgPoolConfig): Effect.Effect<Driver, SqlError> =>
-  Effect.map(loginOf(config), (login) => ({ config, login }))
+  Effect.map(Effect.flatMap(withServices(config), loginOf), (login) => ({ config, login }))
 
 /** Returns the driver for a client, or the reason why it has none. Fails if the client itself does not work. */
 export const driverOf = (sql: SqlClient): Effect.Effect<Result.Result<Driver, string>, SqlError> =>

@@ -10,7 +10,7 @@ import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
 import type { SqlError } from "effect/sql/SqlError"
 import * as Microtask from "../fibers/Microtask.js"
-import { sqlError } from "./client.js"
+import { toSqlError } from "./client.js"
 import { ownClients } from "./driver.js"
 import { type Link, openLink } from "./Link.js"
 import type { Pool } from "./Pool.js"
@@ -18,7 +18,10 @@ import type { Runner } from "./runner.js"
 import { type Driver, isRefusedLogin } from "./sessions.js"
 import { identifier } from "./sql.js"
 
-/** Calls `hear` with each payload. Fails if it cannot begin to listen, and succeeds when the connection is lost. */
+/**
+ * Calls `hear` with each payload. Fails if it cannot begin to listen, and succeeds when the connection is lost. It has no
+ * deadline, so the caller sends notifications to itself, and interrupts it if they do not arrive.
+ */
 export type Listen = (channel: string, hear: (payload: string) => void) => Effect.Effect<void, SqlError>
 
 /** $1 channel, $2 payload. A notification may be lost, so it does not wait for the disk, on which writes wait too. */
@@ -46,7 +49,7 @@ export const listenerOf =
   }
 
 /** An Effect that computes a password can only die. */
-const failed = (cause: unknown) => Effect.fail(sqlError("Failed to listen", cause))
+const failed = (cause: unknown) => Effect.fail(toSqlError(cause))
 
 /** Listens as the client would. `client.listen` would keep a connection of its pool, which may be the only one. */
 const withClientSettings = (client: PgClient, ...[channel, hear]: Parameters<Listen>): ReturnType<Listen> =>

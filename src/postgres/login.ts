@@ -85,7 +85,7 @@ export const makeLogin = (config: PgClient.PgPoolConfig): Login => {
       (() => path === undefined ? Net.connect({ host, port, noDelay: true, ...probing }) : Net.connect({ path })),
     // certificates are renewed, and a file may be missing for that moment
     tls: () => tls = Result.getOrElse(Result.try(() => tlsOf(settings)), () => tls),
-    connectMillis: clampedMillis(config.connectTimeout ?? Number(url["connect_timeout"] ?? 5) * 1_000) || Infinity,
+    connectMillis: clampedMillis(config.connectTimeout ?? connectMillisOf(url["connect_timeout"])) || Infinity,
     config: {
       username: config.username ?? url["user"],
       password: config.password ?? (password === undefined ? undefined : Redacted.make(password)),
@@ -94,10 +94,18 @@ export const makeLogin = (config: PgClient.PgPoolConfig): Login => {
       startupOptions: config.startupOptions ?? url["options"] ?? process.env["PGOPTIONS"],
       startupParameters,
       prepare: config.prepare,
+      preparedStatementCacheSize: config.preparedStatementCacheSize,
       maxMessageSize
     },
     isForgetful: false
   }
+}
+
+const connectMillisOf = (seconds = "5"): number => {
+  if (!/^\d+$/.test(seconds)) {
+    throw mistake(`connect_timeout=${seconds} is not valid; give whole seconds, or 0 for no limit`)
+  }
+  return Number(seconds) * 1_000
 }
 
 /** The parts of a URL, by the names of libpq. */

@@ -35,8 +35,8 @@ const tlsRemedy = (code: string): string =>
     "; check sslpassword in the URL, or the option ssl.passphrase"
     : "; check the option ssl, sslmode in the URL, and PGSSLMODE"
 
-/** `pg_hba.conf` has no rule that admits the role with TLS. libpq would try again without it. */
-const refusedWithTls = /pg_hba\.conf.*\bSSL (encryption|on)\b/
+/** `pg_hba.conf` has no rule that admits the role with TLS, and no attempt without it has followed. */
+const refusedWithTls = /pg_hba\.conf.*\bSSL (encryption|on)\b(?!.*without TLS)/
 
 const plainRemedy = "check the user and the rules in pg_hba.conf. If they admit this user only without TLS " +
   "(hostnossl), add sslmode=disable to the URL"

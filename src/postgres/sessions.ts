@@ -17,7 +17,6 @@ import type { SqlClient } from "effect/sql/SqlClient"
 import type { Connection } from "effect/sql/SqlConnection"
 import type { SqlError } from "effect/sql/SqlError"
 import { clampedMillis } from "../fibers/clamping.js"
-import * as Microtask from "../fibers/Microtask.js"
 import { atomically, callback, type Done, execute, executeAll, type Query, sqlError } from "./client.js"
 import { checked, type Rows } from "./columns.js"
 import { dataSamples } from "./habits.js"
@@ -128,13 +127,6 @@ const ownSession = (pool: Pool, link: Link, drop: Drop): Session => {
     drop: () => end(drop)
   }
 }
-
-/** `sql.reserve`, whose pool would lose the connection if its taker were interrupted. */
-export const reserve = (sql: SqlClient): Effect.Effect<Connection, SqlError, Scope.Scope> =>
-  Effect.uninterruptibleMask((restore) =>
-    // a Scope that is closed already runs the finalizer at once
-    Effect.flatMap(Microtask.forkDetach(sql.reserve), (fiber) => restore(Effect.flatten(Microtask.awaitFiber(fiber))))
-  )
 
 /**
  * Ends a borrowed connection, for which `Connection` has no operation. The second statement fails when the client has

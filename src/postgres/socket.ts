@@ -17,9 +17,9 @@ import type { Login } from "./login.js"
 import { reasonOf } from "./sql.js"
 
 /** The socket closes with the Scope. */
-export const openSocket = (login: Login): Effect.Effect<Duplex, SqlError, Scope.Scope> =>
+export const openSocket = (login: Login, tls = login.tls()): Effect.Effect<Duplex, SqlError, Scope.Scope> =>
   Effect.gen(function*() {
-    const { isDirect, isOptional, ssl } = login.tls()
+    const { isDirect, isOptional, ssl } = tls
     const plain = yield* openPlain(login)
     if (ssl === false) return plain
     if (!isDirect && !(yield* offersTls(plain))) {

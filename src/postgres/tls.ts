@@ -3,7 +3,8 @@
  * libpq. Effect's client reads only some of them, and drops the others without a word.
  *
  * A setting allows a range of protection. The connection gets the most that all allow, and never less than one demands.
- * If none demands or forbids TLS, it is used as libpq does: when the server offers it, and with any certificate.
+ * If none demands or forbids TLS, it is used as libpq does: with any certificate, if the server offers it and admits the
+ * login with it.
  *
  * @internal
  */
@@ -22,7 +23,7 @@ export interface Settings {
 
 export interface Tls {
   readonly ssl: false | ConnectionOptions
-  /** Whether the connection goes on without `ssl` if the server has no TLS. */
+  /** Whether the connection goes on without `ssl` if the server has no TLS, or its rules refuse the login with it. */
   readonly isOptional: boolean
   readonly isDirect: boolean
   /** Names two settings that contradict each other. */

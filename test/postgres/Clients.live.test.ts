@@ -10,6 +10,8 @@ import * as Network from "synod/network/Network"
 import { SharedLog } from "synod/services/consensus/SharedLog"
 import * as PostgresLog from "synod/services/PostgresLog"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
+import { layerClient } from "../../src/postgres/connect.js"
+import { ownClients } from "../../src/postgres/driver.js"
 import { conformance } from "../durable/actors/stores/conformance.js"
 import { clientOf, kinds } from "../network/postgresClient.js"
 import { laws } from "../services/consensus/shared-log/laws.js"
@@ -44,6 +46,21 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
         )
       })
   })
+
+  it.live.each([
+    { query: "", connectTimeout: undefined, millis: 5_000 },
+    { query: "connect_timeout=30", connectTimeout: undefined, millis: 30_000 },
+    { query: "connect_timeout=0", connectTimeout: undefined, millis: Infinity },
+    { query: "connect_timeout=30", connectTimeout: 20_000, millis: 20_000 }
+  ])(
+    "a login has $millis ms with $query and the option $connectTimeout",
+    ({ connectTimeout, millis, query }) =>
+      Effect.gen(function*() {
+        const url = Redacted.make(`postgres://synod@${server.host}:${server.port}/postgres?${query}`)
+        const client = yield* serviceOf(PgClient.PgClient, layerClient({ url, connectTimeout }))
+        expect(ownClients.get(client)?.login.connectMillis).toBe(millis)
+      })
+  )
 
   it.live("Synod's own connections reach what each form of configuration reaches", () =>
     Effect.gen(function*() {

@@ -78,6 +78,11 @@ const table: ReadonlyArray<Row> = [
   ["user=certified&PGSSLCERT=@cert&PGSSLKEY=@key", { ca }, named],
   ["user=certified", trusting, refusedOverTls("client certificate")],
   ["user=clear&channel_binding=prefer", trusting, encrypted],
+  // a role that the server admits only without TLS
+  ...["", "&sslmode=prefer", "&sslmode=allow"].map((mode): Row => [`user=plain${mode}`, none, [ok, ok, ok]]),
+  ["user=plain", trusting, refusedOverTls("SSL encryption")],
+  ["user=plain&sslmode=no-verify&ssl=true", trusting, refusedOverTls("SSL encryption")],
+  ["user=plain&sslmode=prefer&sslrootcert=@ca", none, [noTls, "SSL encryption", "does not match"]],
   // what cannot be honoured
   ["sslcrl=@ca", { ca }, refusedOverTls("CRL")],
   ...["sslmode=required", "ssl=yes", "PGSSLMODE=on", "gssencmode=require"]
@@ -128,7 +133,7 @@ describe.skipIf(binaries() === undefined)("TLS to PostgreSQL", { concurrent: fal
     chownSync(join(folder, name), statSync(folder).uid, statSync(folder).gid)
   }
 
-  // A server with TLS accepts nothing else, so a start there proves that its connections are encrypted.
+  // A server with TLS admits only two roles without it, so the start of another proves that its connections are encrypted.
   beforeAll(async () => {
     for (const identity of [undefined, loopback, member]) {
       const server = await start()
@@ -136,12 +141,13 @@ describe.skipIf(binaries() === undefined)("TLS to PostgreSQL", { concurrent: fal
       const admin = new Client({ host: server.host, port: server.port, user: "synod", database: "postgres" })
       await admin.connect()
       await admin.query("SET password_encryption = 'scram-sha-256'")
-      for (const role of ["certified", "scram", "clear"]) {
+      for (const role of ["certified", "scram", "clear", "plain", "either"]) {
         await admin.query(`CREATE USER ${role} SUPERUSER PASSWORD 'p'`)
       }
       folder = (await admin.query("SHOW data_directory")).rows[0].data_directory
       if (identity !== undefined) {
         const rules = ["certified all trust clientcert=verify-ca", "scram all scram-sha-256", "clear all password"]
+        const plainRules = "hostnossl all plain,either all trust\nhostssl all either all scram-sha-256\n"
         Object.entries({
           ...member,
           ca,
@@ -157,7 +163,7 @@ describe.skipIf(binaries() === undefined)("TLS to PostgreSQL", { concurrent: fal
           stranger: stranger.cert,
           "server.crt": identity.cert,
           "server.key": identity.key,
-          "pg_hba.conf": [...rules, "synod all trust"].map((rule) => `hostssl all ${rule}\n`).join(""),
+          "pg_hba.conf": plainRules + [...rules, "synod all trust"].map((rule) => `hostssl all ${rule}\n`).join(""),
           "postgresql.auto.conf": "ssl = on\nssl_ca_file = 'ca'\nssl_max_protocol_version = 'TLSv1.2'\n"
         }).forEach(([name, text]) => write(name, text))
         await admin.query("SELECT pg_reload_conf()")
@@ -208,6 +214,20 @@ describe.skipIf(binaries() === undefined)("TLS to PostgreSQL", { concurrent: fal
           .toContain("channel_binding=require is not supported")
       })
   )
+
+  it.live("a wrong password is not tried again without TLS", () =>
+    Effect.gen(function*() {
+      const config = configOf(1, "user=either&password=wrong")
+      expect(yield* startOf(storeOf(config))).toContain("password authentication failed")
+      expect(yield* startOf(applicationOf(config))).toContain("password authentication failed")
+    }))
+
+  it.live("a login that is refused with and without TLS gives both reasons", () =>
+    Effect.gen(function*() {
+      const outcome = yield* startOf(storeOf(configOf(1, "user=certified")))
+      expect(outcome).toMatch(/client certificate.*without TLS: .*no encryption/)
+      expect(yield* startOf(storeOf(configOf(1, "user=nobody")))).not.toContain("sslmode=disable")
+    }))
 
   it.live("a log connects as a store does", () =>
     Effect.gen(function*() {

@@ -25,7 +25,7 @@ import { boolean, onlyRow, orNull, reading, type Rows, text } from "../../../../
 import { driverOf, sharing } from "../../../../postgres/driver.js"
 import { Runner } from "../../../../postgres/runner.js"
 import type { Session, Sessions } from "../../../../postgres/sessions.js"
-import { borrowed, pooled, reserve, together, tooManyConnections } from "../../../../postgres/sessions.js"
+import { borrowed, pooled, together, tooManyConnections } from "../../../../postgres/sessions.js"
 import {
   codeOf,
   identifier,
@@ -156,9 +156,9 @@ export class Access {
     })
     // our own connections may have taken a place that the server had for the pool
     const isCrowded = (error: SqlError): boolean => codeOf(error) === tooManyConnections
-    const again = () => Effect.retry(reserve(this.sql), { while: isCrowded, schedule: Schedule.spaced(20), times: 249 })
+    const again = () => Effect.retry(this.sql.reserve, { while: isCrowded, schedule: Schedule.spaced(20), times: 249 })
     // a schedule is started only when needed, because this costs more than taking a connection
-    const connection = Effect.catchIf(reserve(this.sql), isCrowded, () => Effect.delay(again(), 20))
+    const connection = Effect.catchIf(this.sql.reserve, isCrowded, () => Effect.delay(again(), 20))
     return this.inTurn(this.examine.pipe(Effect.andThen(ready), Effect.andThen(connection)))
   }
 
