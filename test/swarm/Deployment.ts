@@ -61,6 +61,9 @@ export interface Listener {
   readonly strike: Run["strike"]
 }
 
+/** The path of the actor of a `ProtocolNode`: protocol, channel and node. */
+const protocolNode = /^\/[^/:]+:[^/:]+:[^/:]+$/
+
 export class Deployment {
   readonly hosts = new Map<string, Host>()
   /** The nodes that are members according to the operator. */
@@ -226,7 +229,7 @@ export class Deployment {
       const actor = annotations["actor"] ?? ""
       const hasCrashed = actor === ""
         ? Cause.hasDies(cause)
-        : host.replicas.length > 0 && /protocol|node/.test(`${actor}`)
+        : host.replicas.length > 0 && protocolNode.test(`${actor}`)
       this.run.tell(`${host.start.node} logs ${logLevel}: ${text} ${actor}`)
       if (hasCrashed || (logLevel === "Error" && "machine" in annotations)) {
         this.listener?.onAlarm(host, text)
