@@ -19,6 +19,7 @@ import * as Workflow from "effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { type FiberObserver, observing, type Services } from "../../../fibers/Surroundings.js"
 import * as Clocks from "../../../time/Clocks.js"
+import { fromEffect3 } from "./effect3/json.js"
 import { mayBeInterrupted } from "./finalizers.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "effect/workflow/Workflow"
@@ -81,11 +82,33 @@ export const jsonOf = (given: unknown): AnySchema => {
   return json
 }
 
+/** Reads a stored value. Only if that fails, it tries the result of `convert`, because Effect 3 may have written the value. */
+const readStored = <S, A, E>(
+  stored: S,
+  read: (stored: S) => Effect.Effect<A, E>,
+  convert: () => S
+): Effect.Effect<A, E> =>
+  Effect.catchEager(read(stored), (error) => {
+    const converted = convert()
+    return converted === stored ? Effect.fail(error) : read(converted)
+  })
+
+export const decodeJson = (schema: unknown, json: unknown): Effect.Effect<unknown, Schema.SchemaError> =>
+  Schema.decodeUnknownEffect(jsonOf(schema))(json)
+
+/** Also accepts the JSON of Effect 3. */
+export const decodeStored = (schema: unknown, json: unknown): Effect.Effect<unknown, Schema.SchemaError> =>
+  readStored(json, (one) => decodeJson(schema, one), () => fromEffect3(schema, json))
+
+export const exitFromEffect3 = (of: AnyActivity | AnyDeferred, exit: AnyExit): AnyExit =>
+  exit._tag === "Success"
+    ? Exit.succeed(fromEffect3(Reflect.get(of, "successSchema"), exit.value))
+    : Exit.failCause(Cause.map(exit.cause, (error) => fromEffect3(Reflect.get(of, "errorSchema"), error)))
+
 /** Each `Activity.make` brings a new Schema for its exit, whose parser would be compiled anew. That of its success is shared. */
 const decodeExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<AnyExit, unknown> => {
   if (exit._tag === "Success") {
-    const decode = Schema.decodeUnknownEffect(jsonOf(Reflect.get(of, "successSchema")))
-    return Effect.map(decode(exit.value ?? null), Exit.succeed)
+    return Effect.map(decodeJson(Reflect.get(of, "successSchema"), exit.value ?? null), Exit.succeed)
   }
   const schema: Schema.Codec<AnyExit, unknown> = Reflect.get(of, "exitSchemaPartial") ?? Reflect.get(of, "exitSchema")
   return Schema.decodeUnknownEffect(schema)(exit)
@@ -93,6 +116,10 @@ const decodeExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect
 
 /** Fails if Effect could not decode this exit of an activity or a deferred. Effect would turn that into a defect. */
 export const checkExit: (of: AnyActivity | AnyDeferred, exit: AnyExit) => Effect.Effect<unknown, unknown> = decodeExit
+
+/** Checks an exit of the history. Returns it still encoded, and converted if Effect 3 has written it. */
+export const checkStoredExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<AnyExit, unknown> =>
+  readStored(exit, (one) => Effect.as(decodeExit(of, one), one), () => exitFromEffect3(of, exit))
 
 /** Call it before the fiber of an instance is interrupted without a failure of the workflow. No compensation then runs. */
 export const abandon = (instance: Instance): void => {

@@ -1,4 +1,4 @@
-/** Exits as the history stores them: JSON that does not depend on the version of Effect. */
+/** Exits as the history stores them: JSON whose frame does not depend on the version of Effect. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -7,7 +7,7 @@ import { Buffer } from "node:buffer"
 import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
 import { briefOf, textOf } from "../../actors/internal/errors.js"
 import { defectOf, type Detail, details, jsonOfDefect, printDefect } from "./defects.js"
-import { type AnyWorkflow, interruption, jsonOf } from "./effectWorkflows.js"
+import { type AnyWorkflow, decodeJson, decodeStored, interruption, jsonOf } from "./effectWorkflows.js"
 
 export type AnyExit = Exit.Exit<unknown, unknown>
 
@@ -102,12 +102,12 @@ export const detailOfExit = (text: string): string => {
 const convert = (
   { errorSchema, successSchema }: AnyWorkflow,
   exit: AnyExit,
-  by: (schema: Schema.Codec<unknown, unknown>) => (value: unknown) => Effect.Effect<unknown, unknown>
+  by: (schema: unknown, value: unknown) => Effect.Effect<unknown, unknown>
 ): Effect.Effect<AnyExit, unknown> =>
   exit._tag === "Success"
-    ? Effect.map(by(jsonOf(successSchema))(exit.value), Exit.succeed)
+    ? Effect.map(by(successSchema, exit.value), Exit.succeed)
     : Effect.map(
-      Effect.forEach([...errorsOf(exit.cause)], (error) => by(jsonOf(errorSchema))(error)),
+      Effect.forEach([...errorsOf(exit.cause)], (error) => by(errorSchema, error)),
       (errors) => Exit.failCause(causeOf(errors, [...defectsOf(exit.cause)]))
     )
 
@@ -115,7 +115,7 @@ export const encodeValue = (schema: unknown, value: unknown): Effect.Effect<unkn
   Effect.suspend(() => Schema.encodeUnknownEffect(jsonOf(schema))(value))
 
 export const decodeResult = (workflow: AnyWorkflow, text: string): Effect.Effect<AnyExit, unknown> =>
-  convert(workflow, exitOf(text), (schema) => Schema.decodeUnknownEffect(schema))
+  convert(workflow, exitOf(text), decodeStored)
 
 /** Fails unless the text can be stored, and can be decoded again. */
 export const encodeResult = (
@@ -124,15 +124,15 @@ export const encodeResult = (
   maxBytes: number,
   detail: Detail
 ): Effect.Effect<string, unknown> =>
-  convert(workflow, exit, (schema) => Schema.encodeUnknownEffect(schema)).pipe(
+  convert(workflow, exit, (schema, value) => Schema.encodeUnknownEffect(jsonOf(schema))(value)).pipe(
     Effect.flatMap((encoded) =>
       Effect.try({ try: () => textOfExit(encoded, maxBytes, detail), catch: (error) => error })
     ),
-    Effect.tap((text) => decodeResult(workflow, text))
+    Effect.tap((text) => convert(workflow, exitOf(text), decodeJson))
   )
 
 export const decodePayload = ({ payloadSchema }: AnyWorkflow, text: string): Effect.Effect<unknown, unknown> =>
-  Schema.decodeUnknownEffect(jsonOf(payloadSchema))(JSON.parse(text))
+  decodeStored(payloadSchema, JSON.parse(text))
 
 /** Fails unless the text can be stored, and can be decoded again. */
 export const encodePayload = (
@@ -142,5 +142,5 @@ export const encodePayload = (
 ): Effect.Effect<string, unknown> =>
   Schema.encodeUnknownEffect(jsonOf(workflow.payloadSchema))(payload).pipe(
     Effect.flatMap((encoded) => Effect.try({ try: () => jsonWithin(encoded, maxBytes), catch: (error) => error })),
-    Effect.tap((text) => decodePayload(workflow, text))
+    Effect.tap((text) => decodeJson(workflow.payloadSchema, JSON.parse(text)))
   )

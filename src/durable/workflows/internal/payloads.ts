@@ -5,7 +5,9 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { hashed } from "../../actors/internal/rows/rowKeys.js"
-import { jsonOf } from "./effectWorkflows.js"
+import { isRecord } from "./effect3/forms.js"
+import { fromEffect3, toEffect3 } from "./effect3/json.js"
+import { decodeStored, jsonOf } from "./effectWorkflows.js"
 
 /** Leads to a field. `null` stands for each element of an array. */
 type Path = ReadonlyArray<string | null>
@@ -13,9 +15,6 @@ type Path = ReadonlyArray<string | null>
 /** A comparison tries at most this many fields or combinations of them, and reads at most this much JSON for either. */
 const maxTries = 1_024
 const maxBytes = 32 * 2 ** 20
-
-const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === "object" && value !== null && !Array.isArray(value)
 
 const sortedText = (value: unknown): string =>
   JSON.stringify(value, (_, one: unknown) => {
@@ -26,9 +25,17 @@ const sortedText = (value: unknown): string =>
 /** Returns 13 characters that stand for a JSON value. The order of fields does not count. */
 export const digestOf = (json: unknown): string => hashed(sortedText(json))
 
-/** Returns whether a payload equals the first one, also if the Schema has since got fields that have their defaults here. */
-export const isSamePayload = Effect.fnUntraced(function*(schema: unknown, json: unknown, firstDigest: string) {
-  if (digestOf(json) === firstDigest) return true
+/**
+ * Returns whether a payload equals the first one, also if the Schema has since got fields that have their defaults here. Effect 3
+ * may have written either.
+ */
+export const isSamePayload = Effect.fnUntraced(function*(schema: unknown, given: unknown, firstDigest: string) {
+  const isFirst = (one: unknown): boolean =>
+    new Set([one, toEffect3(schema, one)]).values().some((form) => digestOf(form) === firstDigest)
+
+  if (digestOf(given) === firstDigest) return true
+  const json = fromEffect3(schema, given)
+  if (isFirst(json)) return true
   const read = yield* roundTrip(schema, json)
   if (read === undefined) return false
   const paths = pathsOf(read.json)
@@ -45,12 +52,12 @@ export const isSamePayload = Effect.fnUntraced(function*(schema: unknown, json: 
   // the first payload has lacked some of them, and probably few or all
   const subsets: Array<{ readonly rest: unknown; readonly next: number }> = [{ rest: read.json, next: 0 }]
   for (const { next, rest } of subsets) {
-    if (digestOf(rest) === firstDigest) return true
+    if (isFirst(rest)) return true
     for (let i = next; i < defaults.length && subsets.length < tries; i++) {
       subsets.push({ rest: without(rest, defaults[i]!), next: i + 1 })
     }
   }
-  return digestOf(defaults.reduce(without, read.json)) === firstDigest
+  return isFirst(defaults.reduce(without, read.json))
 })
 
 /**
@@ -59,7 +66,7 @@ export const isSamePayload = Effect.fnUntraced(function*(schema: unknown, json: 
  */
 const roundTrip = (schema: unknown, given: unknown) =>
   Effect.gen(function*() {
-    const value = yield* Schema.decodeUnknownEffect(jsonOf(schema))(given)
+    const value = yield* decodeStored(schema, given)
     const json: unknown = JSON.parse(JSON.stringify(yield* Schema.encodeUnknownEffect(jsonOf(schema))(value)))
     const withoutNulls = JSON.stringify(json, (_, one: unknown) => one ?? undefined)
     return { json, meaning: sortedText([JSON.parse(withoutNulls), value]) }

@@ -98,12 +98,13 @@ export class Step {
   }
 
   /** Returns the digest of the payload of one that has started. Only early signals precede that entry. */
-  payloadDigest(position = 0): Effect.Effect<string> {
+  payloadDigest(convert = (json: unknown) => json, position = 0): Effect.Effect<string> {
     const { mark } = this
     if (mark !== undefined) return Effect.succeed(mark.digest)
     return Effect.flatMap(this.self.collections.history.get(position), (found) => {
       const { kind, value } = Option.getOrThrow(found)
-      return kind === "payload" ? Effect.succeed(digestOf(JSON.parse(value))) : this.payloadDigest(position + 1)
+      if (kind !== "payload") return this.payloadDigest(convert, position + 1)
+      return Effect.succeed(digestOf(convert(JSON.parse(value))))
     })
   }
 

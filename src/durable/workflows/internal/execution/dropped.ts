@@ -4,8 +4,10 @@
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import { hasHadEffect3 } from "../../../actors/internal/deploys/workflowEditions.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { addDeadLetter } from "../../../actors/internal/step/deadLetters.js"
+import { mayBeSame, oldFormsOf } from "../effect3/likeness.js"
 import { digestOf } from "../payloads.js"
 import { subjectOf } from "../transitions.js"
 import { keys, quote } from "./data.js"
@@ -80,6 +82,15 @@ const report = (
   addDeadLetter(self, message, cause)
 }
 
+/** Returns whether a signal repeats one that Effect 3 has written in another form. Either may be the old one. */
+const repeatsAcrossEditions = (step: Step, { exit, name }: Signal, first: string | undefined): boolean => {
+  const { circumstances: { env, mode }, mark, state } = step
+  if (mode.outside(hasHadEffect3)?.(env) !== true) return false
+  if (first !== undefined && (mayBeSame(first, exit) || mayBeSame(exit, first))) return true
+  const { heard = [] } = mark ?? state
+  return heard.length > 0 && oldFormsOf(exit).some((form) => heard.includes(digestOf([name, form])))
+}
+
 /** Call it for a signal whose deferred has a value, or whose execution has ended. */
 export const drop = Effect.fnUntraced(function*(step: Step, signal: Signal) {
   const { exit, name } = signal
@@ -87,7 +98,7 @@ export const drop = Effect.fnUntraced(function*(step: Step, signal: Signal) {
   if (heard.includes(digestOfSignal(name, exit))) return
   const first = yield* firstExitOf(step, name)
   if (first !== undefined && digestOfSignal(name, first) === digestOfSignal(name, exit)) return
-  if (!hear(step, signal)) return
+  if (repeatsAcrossEditions(step, signal, first) || !hear(step, signal)) return
 
   const reason = first !== undefined
     ? `has already got ${quote(name)} with another value. That one counts, and is the field \`first\` of this message`

@@ -9,6 +9,7 @@ import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { addDeadLetter } from "../../../actors/internal/step/deadLetters.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
+import { fromEffect3 } from "../effect3/json.js"
 import { reviewPointer } from "../effect3/routing.js"
 import { defectExit, describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
 import { digestOf, isSamePayload, otherPayloadOf } from "../payloads.js"
@@ -111,7 +112,9 @@ const otherPayload = Effect.fnUntraced(function*(step: Step, { payload, version 
   if (step.isSent) yield* step.awaitLayer(version)
   const found = engine.find(workflow, version)
   if (found === undefined) return first
-  const isSame = isSamePayload(found.workflow.payloadSchema, json, first)
+  const { payloadSchema } = found.workflow
+  const converted = yield* step.payloadDigest((stored) => fromEffect3(payloadSchema, stored))
+  const isSame = isSamePayload(payloadSchema, json, converted)
   return (yield* Effect.provide(isSame, found.context)) ? undefined : first
 })
 

@@ -10,6 +10,7 @@ import { briefOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { invalid } from "../../../actors/internal/operations/values.js"
 import { Replay } from "../deploys/replay.js"
+import { mayBeSame } from "../effect3/likeness.js"
 import { CurrentEngine } from "../Engine.js"
 import { clockPrefix, describeKey, type Entry, entryOf, hasEnded, keys, racePrefix } from "../execution/data.js"
 import { Signal } from "../execution/declaration.js"
@@ -64,6 +65,7 @@ export const signal = Effect.fnUntraced(function*(node: Node, input: ExecutionNa
   const entries = yield* historyOf(stored)
   const earlier = entries.find((one) => one.kind === "signal" && one.name === name)
   if (earlier?.value === exit) return false
+  if (earlier !== undefined && stored.state.edition === 3 && mayBeSame(earlier.value, exit)) return false
   if (earlier !== undefined && !(status === "blocked" && isMisfit(detail, name))) {
     return yield* refuse("it has got that signal with another value, and the first one stays")
   }

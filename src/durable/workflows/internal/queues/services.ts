@@ -11,6 +11,9 @@ import {
   PersistedQueueFactory,
   PersistedQueueStore
 } from "effect/persistence/PersistedQueue"
+import * as Schema from "effect/Schema"
+import * as SchemaGetter from "effect/SchemaGetter"
+import { decodeStored, jsonOf } from "../effectWorkflows.js"
 import type { QueueStore } from "../stores.js"
 
 export type Services = PersistedQueueFactory | PersistedQueueStore
@@ -22,6 +25,19 @@ const fatalIn = (cause: Cause.Cause<unknown>): Error | undefined =>
   isDeadLetterCause(cause)
     ? new Error("its worker cannot decode it", { cause: Reflect.get(Object(Cause.squash(cause)), "cause") })
     : undefined
+
+const itemSchemas = new WeakMap<object, Schema.Top>()
+
+/** Effect decodes the items itself, so it gets a Schema that also reads those of Effect 3. */
+const itemSchemaOf = <S extends object>(schema: S): S =>
+  itemSchemas.getOrInsertComputed(schema, () => {
+    const encode = Schema.encodeUnknownEffect(jsonOf(schema))
+    const issueOf = ({ issue }: Schema.SchemaError) => issue
+    return Schema.Any.pipe(Schema.decodeTo(Schema.Any, {
+      decode: SchemaGetter.transformEffect((json) => Effect.mapError(decodeStored(schema, json), issueOf)),
+      encode: SchemaGetter.transformEffect((item) => Effect.mapError(encode(item), issueOf))
+    }))
+  }) as never // it has the same values, and needs the same services
 
 export const servicesOf = (own: QueueStore): Context.Context<Services> => {
   const store = PersistedQueueStore.of({
@@ -53,11 +69,15 @@ export const servicesOf = (own: QueueStore): Context.Context<Services> => {
   const plain = Effect.runSync(Effect.provideService(makeFactory, PersistedQueueStore, store))
   const factory = PersistedQueueFactory.of({
     make: (options) =>
-      Effect.zipWith(plain.make(options), Effect.context<never>(), (queue, home) => ({
-        ...queue,
-        offer: (...given) => own.withSchema(queue.offer(...given), options.schema),
-        take: (f, ...rest) => Effect.andThen(own.enter(home), queue.take((...item) => own.watch(f(...item)), ...rest))
-      }))
+      Effect.zipWith(
+        plain.make({ ...options, schema: itemSchemaOf(options.schema) }),
+        Effect.context<never>(),
+        (queue, home) => ({
+          ...queue,
+          offer: (...given) => own.withSchema(queue.offer(...given), options.schema),
+          take: (f, ...rest) => Effect.andThen(own.enter(home), queue.take((...item) => own.watch(f(...item)), ...rest))
+        })
+      )
   })
   return Context.add(Context.make(PersistedQueueStore, store), PersistedQueueFactory, factory)
 }

@@ -16,6 +16,7 @@ import {
   type AnyActivity,
   CaptureDefects,
   checkExit,
+  checkStoredExit,
   Complete,
   type Instance,
   isInterruptible,
@@ -270,7 +271,10 @@ const ask = (
     run.reports.onResult(name, attempt, text)
     // this run has checked its own results before it stored them
     if (position >= run.firstLength) return Effect.succeed(new Complete({ exit }))
-    return Effect.as(decoded(run, key, () => checkExit(given, exit)), new Complete({ exit }))
+    return Effect.map(
+      decoded(run, key, () => checkStoredExit(given, exit)),
+      (checked) => new Complete({ exit: checked })
+    )
   }
   const occurrence = run.starts.nextOccurrence(key, turn)
   const asked: Asked = { key, use, turn, occurrence, instance }

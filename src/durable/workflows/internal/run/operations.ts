@@ -11,10 +11,11 @@ import {
   type AnyDeferred,
   type AnyWorkflow,
   CaptureDefects,
-  checkExit,
+  checkStoredExit,
   Complete,
   CompletedDeferred,
   countFinalizers,
+  exitFromEffect3,
   type Instance,
   type Result as Returned,
   WorkflowInstance
@@ -32,7 +33,8 @@ import {
   signalSources,
   type Turn
 } from "../execution/data.js"
-import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit, isSuccess } from "../exits.js"
+import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit, isSuccess, textOfExit } from "../exits.js"
+import { digestOf } from "../payloads.js"
 import type { Result } from "./History.js"
 import type { Run, Scene } from "./Run.js"
 import type { Use } from "./Uses.js"
@@ -188,7 +190,7 @@ const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Ef
     if (turn === null && use === undefined && isSignal(key)) noteRead(run, key)
     return exitOf(exit, "encoded")
   })
-  const checked = nested(scene, Effect.tap(stored, (exit) => decoded(run, key, () => checkExit(given, exit))))
+  const checked = nested(scene, Effect.flatMap(stored, (exit) => decoded(run, key, () => checkStoredExit(given, exit))))
   return use === undefined ? checked : Effect.ensuring(checked, Effect.sync(() => run.uses.end(use)))
 }
 
@@ -204,10 +206,16 @@ export const complete = (scene: Scene, name: string, value: string): Effect.Effe
   Effect.flatMap(CompletedDeferred, (given) => {
     const use = given && racesOf(scene.run).get(given)
     if (use !== undefined) scene.run.uses.end(use)
-    return store(scene, use?.name ?? name, value)
+    return store(scene, use?.name ?? name, value, given)
   })
 
-const store = (scene: Scene, name: string, value: string): Effect.Effect<void> => {
+/** Returns whether Effect 3 has written `stored` for the exit whose text is now `value`. */
+const isOldFormOf = (given: AnyDeferred, stored: string, value: string): boolean => {
+  const converted = textOfExit(exitFromEffect3(given, exitOf(stored)), Infinity)
+  return !hasDefects(stored) && digestOf(JSON.parse(converted)) === digestOf(JSON.parse(value))
+}
+
+const store = (scene: Scene, name: string, value: string, given: AnyDeferred | undefined): Effect.Effect<void> => {
   const { run, run: { history, questions, races, setup: { instance, link }, turns } } = scene
   const key = keys.deferred(name)
   if (run.isAbandoned) return Effect.interrupt
@@ -217,7 +225,9 @@ const store = (scene: Scene, name: string, value: string): Effect.Effect<void> =
   const stored = history.results.get(key)
   if (stored !== undefined) {
     if (turn === null || !history.racesToReplay.has(key)) return Effect.void
-    if (stored.exit === value) return Effect.asVoid(resultOf(scene, key, turn))
+    if (stored.exit === value || (given !== undefined && isOldFormOf(given, stored.exit, value))) {
+      return Effect.asVoid(resultOf(scene, key, turn))
+    }
     const cause = `${divergence}result of ${describeKey(key)}, but its branches now give another. ` +
       "Move what they read into activities"
     if (!history.maySkip) return run.halt({ _tag: "Block", cause })
