@@ -1,7 +1,11 @@
 /** An upgrade from the last release is one stop of all nodes. Each node is a process with `ClusterNode` and `ActorNode`. */
+import { execFile } from "node:child_process"
+import { join } from "node:path"
+import process from "node:process"
+import { promisify } from "node:util"
 import { beforeAll, describe, expect, it } from "vitest"
 import { binaries } from "../../benchmarks/suites/commit/postgres.js"
-import { ensureBuilt } from "../../scripts/build.mjs"
+import { ensureBuilt, main } from "../../scripts/build.mjs"
 import type { Entry, Node } from "./upgrading.js"
 import { eventually, makeClients, makeCluster, stopAll, whenReady } from "./upgrading.js"
 
@@ -134,5 +138,77 @@ describe.each(["Raft", "PostgreSQL"] as const)("on %s", (store) => {
     await keepWriting([restarted])()
     await audit(restarted)
     expect(await restarted.ask("keys")).not.toContain("intruder")
+  }, 300_000)
+})
+
+/** Returns the output of a process that ends by itself. */
+const outputOf = async (node: Node) => {
+  await eventually(() => node.hasEnded).toBe(true)
+  return node.output
+}
+
+describe("the way back to 0.9.0 on Effect 3", () => {
+  const onlyChecks = { ONLY_CHECKS: "true" }
+
+  /** Lets an old node leave an account and an open execution, or go on with them. */
+  const useOld = async (node: Node) => {
+    await whenReady([node])
+    await node.ask("transfer", "gift", "ann", "bob")
+    await node.ask("startTrip", "waiting")
+    await eventually(() => node.ask("waitingTrips")).toBe(1)
+    await stopAll([node])
+  }
+
+  const expectClosed = async (node: Node) => {
+    await eventually(() => node.output).toContain("has continued its workflows on Effect 4. Start that release, or")
+    expect(await node.isReady()).toBe(false)
+    await node.stop()
+    expect(node.attempts).toEqual([])
+  }
+
+  it("stays open after a check and a refused start, and is closed in a folder and its backup by a host", async () => {
+    const { folder, start } = await makeCluster("one folder")
+    await useOld(start("old", "a"))
+
+    expect(await outputOf(start("new", "a", onlyChecks))).toContain("Safe: 1 open")
+    await useOld(start("old", "a"))
+    expect(await outputOf(start("new", "a", { IS_UNFIT: "true" }))).toContain("has changed none")
+    await useOld(start("old", "a"))
+
+    await stopAll(await whenReady([start("new", "a")]), "SIGKILL")
+    await expectClosed(start("old", "a"))
+
+    const [host] = await whenReady([start("new", "a")])
+    const backup = join(folder, "later.backup")
+    expect(await host.ask("waitingTrips")).toBe(1)
+    await host.ask("backup", backup)
+    await host.ask("signal", "waiting", "signalled")
+    expect(await host.ask("finishTrip", "waiting")).toBe("signalled")
+    await stopAll([host])
+
+    const env = { XDG_STATE_HOME: folder, SYNOD_DATA: join(folder, "b") }
+    await promisify(execFile)(process.execPath, [main, "admin", "restore", backup], { env })
+    await expectClosed(start("old", "b"))
+    expect(await outputOf(start("new", "b", onlyChecks))).toContain("Safe: 1 open")
+  }, 300_000)
+
+  it("stays open after a refused start on Raft", async () => {
+    const { start, startAll } = await makeCluster("Raft")
+    const old = await startAll("old")
+    await old[0].ask("transfer", "gift", "ann", "bob")
+    await stopAll(old)
+
+    const unfit = (["a", "b", "c"] as const).map((name) => start("new", name, { IS_UNFIT: "true" }))
+    await eventually(() => unfit.some(({ output }) => output.includes("has changed none"))).toBe(true)
+    await Promise.all(unfit.map((node) => node.stop()))
+    const [a] = await startAll("old")
+    expect(await a.ask("entries", "bob")).toEqual([["gift", 1]])
+  }, 300_000)
+
+  it.skipIf(binaries() === undefined)("stays open on PostgreSQL, whose tables a check does not migrate", async () => {
+    const { start } = await makeCluster("PostgreSQL")
+    await useOld(start("old", "a"))
+    expect(await outputOf(start("new", "a", onlyChecks))).toContain("a check does not migrate them")
+    await useOld(start("old", "a"))
   }, 300_000)
 })

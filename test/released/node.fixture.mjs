@@ -7,6 +7,7 @@ import { Effect, Schema, Schedule, Exit, Cause, Layer } from "effect"
 import { Workflow, DurableDeferred, Activity, DurableClock } from "effect/workflow"
 import process from "node:process"
 import { Actor, ActorNode, ClusterNode, DurableActor, KeyValue, Task } from "synod"
+import * as ActorArchive from "synod/durable/ActorArchive"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 
 const timeout = "2 minutes"
@@ -25,7 +26,10 @@ if (leavesWork) {
 const begin = (began, key) => Effect.sync(() => process.send({ began, key }))
 const hold = leavesWork ? Effect.never : Effect.void
 
-const Entries = Schema.Array(Schema.Tuple([Schema.String, Schema.Int]))
+/** Such a release cannot read the stored accounts. */
+const isUnfit = process.env.IS_UNFIT === "true"
+
+const Entries = Schema.Array(Schema.Tuple([Schema.String, isUnfit ? Schema.Boolean : Schema.Int]))
 class Book
   extends Actor.Request("Book", { payload: { name: Schema.String, cents: Schema.Int }, success: Schema.Void })
 {}
@@ -119,6 +123,7 @@ const commands = {
       DurableDeferred.tokenFromPayload(Go, { workflow: Trip, payload: { id } }),
       (token) => DurableDeferred.succeed(Go, { token, value })
     ),
+  backup: (file) => Effect.asVoid(ActorArchive.backupFile(file)),
   addMail: (id) => Task.add(Mail, { id }, { key: id, ...id === "delayed" && { after: delayMillis } }),
   mail: (id) => Effect.map(Task.describe(Mail, { key: id }), ({ _tag }) => _tag)
 }
@@ -144,4 +149,11 @@ const node = Layer.merge(Layer.provideMerge(trips, actors), KeyValue.layer).pipe
 
 // a node must not outlive its test
 process.on("disconnect", () => process.exit(1))
-NodeRuntime.runMain(Effect.provide(serve, node), { teardown: (exit) => process.exit(Exit.hasInterrupts(exit) ? 0 : 1) })
+if (process.env.ONLY_CHECKS === "true") {
+  const check = ActorWorkflows.checkRelease(Layer.provideMerge(trips, actors))
+  NodeRuntime.runMain(Effect.flatMap(check, ({ message }) => Effect.log(message)), { teardown: () => process.exit(0) })
+} else {
+  NodeRuntime.runMain(Effect.provide(serve, node), {
+    teardown: (exit) => process.exit(Exit.hasInterrupts(exit) ? 0 : 1)
+  })
+}

@@ -14,7 +14,7 @@ import { unpackNodes } from "./support.js"
 
 const lastRelease = "b86f029"
 
-export type Store = "Raft" | "PostgreSQL"
+export type Store = "one folder" | "Raft" | "PostgreSQL"
 
 const names = ["a", "b", "c"] as const
 
@@ -79,6 +79,7 @@ const spawnNode = (program: string, env: NodeJS.ProcessEnv) => {
 export const eventually = <A>(read: () => A) => expect.poll(read, { timeout: 120_000, interval: 100 })
 
 const settingsOn = async (store: Store, folder: string): Promise<(name: Name) => NodeJS.ProcessEnv> => {
+  if (store === "one folder") return (name) => ({ SYNOD_DATA: join(folder, name) })
   if (store === "Raft") {
     const addresses: Array<string> = []
     for (const name of names) addresses.push(`${name}=127.0.0.1:${await freePort()}`)
@@ -114,7 +115,7 @@ export const makeCluster = async (store: Store) => {
   const startAll = (version: "old" | "new", variables?: NodeJS.ProcessEnv) =>
     whenReady(names.map((name) => start(version, name, variables)))
 
-  return { start, startAll }
+  return { folder, start, startAll }
 }
 
 export const whenReady = async (nodes: ReadonlyArray<Node>): Promise<ReadonlyArray<Node>> => {

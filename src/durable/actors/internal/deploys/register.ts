@@ -9,7 +9,7 @@ import { noteAbsentTypes } from "./absentTypes.js"
 import { Admission } from "./admission.js"
 import type { Bars } from "./Bars.js"
 import type { Failure } from "./refusals.js"
-import { noteEffect3 } from "./workflowEditions.js"
+import { closeToEffect3, noteEffect3 } from "./workflowEditions.js"
 
 /**
  * Fails if the table of Schemas has no room for the rows of a new release. No row is ever deleted: any state, event, answer or
@@ -99,5 +99,6 @@ export const register = (given: Environment, bars: Bars, isHost: boolean): Effec
     if (!isHost) return
     yield* bars.lift(env)
     for (const { completion } of recorded) if (completion.length > 0) yield* store.coordinate(completion, [])
+    yield* closeToEffect3(env)
     yield* noteAbsentTypes(env)
   })

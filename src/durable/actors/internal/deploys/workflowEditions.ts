@@ -7,12 +7,15 @@ import * as Effect from "effect/Effect"
 import type { Environment } from "../partition/Environment.js"
 import type { Manifest } from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
+import { closedToEffect3, rowOfRank } from "../schemas/Formats.js"
 import { hasClass } from "../schemas/roles.js"
 import type { ActorStoreError } from "../stores/types.js"
 
+const engineType = "WorkflowExecution"
+
 /** Returns undefined for any type but that of the engine of workflows. */
 export const engineEditionOf = (manifest: Manifest | undefined): number | undefined =>
-  manifest?.type === "WorkflowExecution" ? [3, 4].find((one) => hasClass(manifest, `OnEffect${one}`)) : undefined
+  manifest?.type === engineType ? [3, 4].find((one) => hasClass(manifest, `OnEffect${one}`)) : undefined
 
 /** Returns why two releases of the engine must not run at the same time. It is empty if they may. */
 export const editionConflict = (other: Manifest | undefined, own: Manifest | undefined): ReadonlyArray<string> => {
@@ -35,4 +38,16 @@ export const noteEffect3 = ({ formats, types }: Environment, type: ActorType): E
     for (const format of (yield* formats.ranks(type.name)).keys()) {
       if (engineEditionOf(yield* formats.manifestOf(format)) !== 4) afterEffect3.add(types)
     }
+  })
+
+/**
+ * Keeps 0.9.0 from the store, because it knows no aliases and would repeat keys. A host calls it between its admission and its first
+ * step, so a check or a refused start leaves the way back open. A row of `schemas` is never deleted, and each backup has it.
+ */
+export const closeToEffect3 = (env: Environment): Effect.Effect<void, ActorStoreError> =>
+  !hasHadEffect3(env) ? Effect.void : Effect.gen(function*() {
+    // a rank that is no integer belongs to no release
+    const row = rowOfRank(engineType, closedToEffect3, 0.5)
+    const [found] = yield* env.store.get([{ table: row.table, partition: 0, key: row.key }])
+    if (found === undefined) yield* env.store.coordinate([row], [])
   })

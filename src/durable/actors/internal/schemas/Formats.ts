@@ -28,6 +28,13 @@ export const rowOfRank = (name: string, format: string, number: number): Write<U
   value: rank.encode(number)
 })
 
+/**
+ * Stands in the place of a format in a row of ranks, and has no Schemas. 0.9.0 reads the Schemas of each rank of the engine of
+ * workflows before it records or serves anything, so it stops here, and logs "it lacks the Schemas" with this text. Never change it.
+ */
+export const closedToEffect3 = "for Effect 3, because Synod 0.10.0 or later has continued its workflows on Effect 4. " +
+  "Start that release, or restore a backup from before the upgrade"
+
 /** Records that hosts run a format again, after releases up to this rank. It has a field that one of them has removed. */
 export const rowOfReturn = (name: string, format: string, number: number): Write<Uint8Array> => ({
   table: "schemas",
@@ -83,7 +90,10 @@ export class Formats {
 
   /** Returns the rank of each format that hosts have run. */
   ranks(type: string): Effect.Effect<ReadonlyMap<string, number>, ActorStoreError> {
-    return this.rows(`rank/${part(type)}`, rank.decode)
+    return Effect.map(
+      this.rows(`rank/${part(type)}`, rank.decode),
+      (rows) => new Map([...rows].filter(([format]) => format !== closedToEffect3))
+    )
   }
 
   /** Returns the releases of a type that hosts have run, in the order of their last starts. */

@@ -26,11 +26,8 @@ import { afterAllKeys, type Page, type Range, type RowKey } from "./types.js"
 /** The name of the machine, and of its channel. */
 export const machineName = "actor-store"
 
-/**
- * Version 2 has added foreign writes. Version 3 only keeps 0.9.0 away, which would repeat the workflows that have changed from Effect
- * 3 to 4. Each command has the same result in all versions, so an older log replays unchanged.
- */
-export const versioning = { version: 3 }
+/** Version 2 has added foreign writes. Each command has the same result in both versions, so an older log replays unchanged. */
+export const versioning = { version: 2 }
 
 /** Rows in sections. No name of a section begins with another one. */
 export interface Sections {

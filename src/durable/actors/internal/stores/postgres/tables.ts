@@ -6,6 +6,7 @@
 import * as Effect from "effect/Effect"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
+import { purpose } from "../../../../../cluster/internal/purpose.js"
 import { boolean, integer, onlyRow, orNull, reading, type Row, text } from "../../../../../postgres/columns.js"
 import type { Refusal } from "../../../../../postgres/refusal.js"
 import * as Schema from "../../../../../postgres/schema.js"
@@ -104,6 +105,7 @@ export const prepare = (
 ): Effect.Effect<number, StartError> =>
   Effect.gen(function*() {
     const layout = layoutOf(schema, wanted ?? defaultPartitions)
+    if ((yield* purpose) === "deploy check") yield* refuseMigration(sql, layout)
     yield* Effect.catch(Schema.prepare(sql, layout), (error) => withRemedy(sql, layout, error))
     yield* checkRoutines(sql, layout)
     yield* settle(sql, layout, [jsonLayoutOf(schema)])
@@ -119,6 +121,18 @@ export const prepare = (
     }
     yield* checkMarkers(sql, identifier(schema))
     return yield* checkRecorded(wanted, count) ?? Effect.succeed(count)
+  })
+
+/** The check of a deploy changes nothing, and a migration would lock the deployed release out. */
+const refuseMigration = (sql: SqlClient, layout: Schema.Layout): Effect.Effect<void, StartError> =>
+  Effect.gen(function*() {
+    const found = yield* Schema.versionOf(sql, layout)
+    if (found === 0 || found >= layout.migrations.length) return
+    return yield* new ActorStoreError({
+      detail: `PostgreSQL: the tables in the schema ${identifier(layout.schema)} are those of an earlier version of ` +
+        "Synod, and a check does not migrate them. Take a backup with that version, restore it with this one into " +
+        "an empty folder or schema, and check that copy"
+    })
   })
 
 /** A role that lacks a right for the migration of existing tables is sent to their owner. */
