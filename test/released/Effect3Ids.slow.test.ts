@@ -1,5 +1,5 @@
 /** A key has one execution, whether a message names it by the id of Effect 3 or by that of Effect 4. */
-import { Deferred, Effect, Fiber, Layer, Random } from "effect"
+import { Deferred, Effect, Fiber, Random } from "effect"
 import { Activity, DurableDeferred } from "effect/workflow"
 import { DurableActor, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
@@ -166,27 +166,16 @@ story("a token with an old id reaches an execution that has begun since", functi
 
 it("an old body gets another hash only for the id of a workflow", () => {
   const ids = new OldIds({ hasRegistered: (name) => name === "Order" })
-  expect(["5:Order:a:b", "3:ann:100", "2:30:00"].map((text) => ids.textFor(text))).toEqual([
+  const isChild = (actorId) => actorId === `Parcel/${oldIdOf("Parcel", "sent")}`
+  const texts = ["5:Order:a:b", "6:Parcel:sent", "6:Parcel:other", "3:ann:100", "2:30:00"]
+  expect(texts.map((text) => ids.textFor(text, isChild))).toEqual([
     "Order-a:b",
+    "Parcel-sent",
+    undefined,
     undefined,
     undefined
   ])
 })
-
-story("an old body derives the old id of a workflow whose layer comes late", function*(office) {
-  yield* thawed(office)
-  const derived = new Set()
-  const parent = body(function*() {
-    derived.add(yield* Parcel.executionId({ id: "x" }))
-    yield* Activity.make({ name: "first", execute: Effect.void })
-    return yield* wait("go")
-  }, Order)
-  const late = Layer.unwrap(Effect.as(Effect.sleep("4 seconds"), body(function*() {}, Parcel)))
-  const early = Layer.effectDiscard(go("gets a child later"))
-  const a = yield* office.host("a", [late.pipe(Layer.provide(early), Layer.provide(parent))], options)
-  yield* inTime(a, finish("gets a child later", Order))
-  expect([...derived]).toEqual([oldIdOf("Parcel", "x")])
-}, { crashes: true })
 
 story("the first signal counts, although only the start tells that both ids have one key", function*(office) {
   const { layers } = yield* thawed(office)

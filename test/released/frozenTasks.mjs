@@ -14,7 +14,7 @@ export const hooks = ({ Actor, DurableActor, DurableActors, Effect, Schedule, Sc
   const note = (text) => Effect.flatMap(log, DurableActor.tell(new Note({ text })))
 
   const payload = { text: Schema.String }
-  const Hook = Task.make("Hook", { payload, retry: Schedule.intersect(Schedule.spaced("10 minutes"), Schedule.recurs(2)) })
+  const Hook = Task.make("Hook", { payload, retry: Schedule.max([Schedule.spaced("10 minutes"), Schedule.recurs(2)]) })
   const Once = Task.make("Once", { payload, atMostOnce: true })
   const kinds = [Hook, Once].map((kind) => kind.on(({ text }, context) => work(text, context, note)))
   return { Hook, Once, layer: DurableActors.layer([Log, ...kinds]), notes: Effect.flatMap(log, DurableActor.ask(new Read())) }

@@ -5,6 +5,7 @@ import { Effect } from "effect"
 import { deepStrictEqual, rejects } from "node:assert"
 import { describe, it } from "node:test"
 import * as Synod from "synod"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import {
   counter,
   hasFinished,
@@ -65,7 +66,10 @@ describe("ActorNode", () => {
       await open(test, [onPostgres(url, "a"), onPostgres(url, "b")], recorded.postgres, counter())
 
       // the store gains the exact views with its first type that has `sql`
-      const wallets = start(test, withWallets(Synod), { ...onPostgres(url, "a"), hasOnlyActors: true })
+      const wallets = start(test, withWallets({ ...Synod, ActorWorkflows }), {
+        ...onPostgres(url, "a"),
+        hasOnlyActors: true
+      })
       await wallets.run(wallets.change("ann", 1))
       deepStrictEqual(queryJson(url, "SELECT state FROM synod_actors.actor_states_exact"), 101)
       await wallets.stop()

@@ -71,7 +71,6 @@ export class Engine {
   private registered = new Microtask.Latch()
   private closings = 0
   private lastChange = { closings: 0, at: 0 }
-  private lastName = { count: 0, at: 0 }
 
   constructor(readonly settings: Settings, readonly ground: Ground) {
     this.waiting = new Waiting(settings.maxWaitingBytes)
@@ -112,13 +111,6 @@ export class Engine {
     const { closings, lastChange } = this
     if (closings !== lastChange.closings) this.lastChange = { closings, at: now + closingMillis }
     return this.ground.mode.patience(this.lastChange.at + graceMillis - now)
-  }
-
-  /** Returns how long the layers of further workflows may still follow the last one. */
-  settlingAt(now: number): number {
-    const count = this.registrations.size
-    if (count !== this.lastName.count) this.lastName = { count, at: now }
-    return this.ground.mode.patience(this.lastName.at + graceMillis - now)
   }
 
   find(name: string, version: number): Registration | undefined {

@@ -91,9 +91,6 @@ export const attempt = Effect.fnUntraced(function*(job: Job, context: JobContext
   if (grace > 0) {
     return yield* parked("its workflow is not registered", Effect.raceFirst(change, Durations.sleep(grace)))
   }
-  // an old body derives the ids of other workflows too, so it waits for their layers
-  const settling = job.edition === 3 ? engine.settlingAt(tasks.now()) : 0
-  if (settling > 0) return yield* parked("other workflows may still be registered", Durations.sleep(settling))
   const runFrom = (mustStay: boolean): Effect.Effect<Exclude<Verdict, Stay>> =>
     Effect.flatMap(
       runOnce({ actorId: context.id, engine, mustStay, origin, place }, job, context, found),

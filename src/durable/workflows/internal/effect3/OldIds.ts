@@ -12,16 +12,21 @@ export class OldIds {
 
   constructor(private readonly engine: Engine) {}
 
-  /** Returns what Effect 3 would hash in place of a text, if that is `length:workflow:key` for a workflow of this host. */
-  textFor(text: string): string | undefined {
+  /**
+   * Returns what Effect 3 would hash in place of a text, if that is `length:workflow:key` for a workflow of this host, or for a
+   * child in the history, whose layer may come later.
+   */
+  textFor(text: string, isChild: (actorId: string) => boolean): string | undefined {
     const [head, length] = /^([1-9]\d*):/.exec(text) ?? []
     if (head === undefined) return undefined
     const end = head.length + Number(length)
     const workflow = text.slice(head.length, end)
-    if (text[end] !== ":" || !this.engine.hasRegistered(workflow)) return undefined
+    if (text[end] !== ":") return undefined
 
     const old = oldTextOf(workflow, text.slice(end + 1))
-    this.newIds.set(actorIdOf(workflow, idOfText(old)), actorIdOf(workflow, idOfText(text)))
+    const oldId = actorIdOf(workflow, idOfText(old))
+    if (!this.engine.hasRegistered(workflow) && !isChild(oldId)) return undefined
+    this.newIds.set(oldId, actorIdOf(workflow, idOfText(text)))
     return old
   }
 }

@@ -81,7 +81,9 @@ export class Body {
   /** The text of an `Activity.idempotencyKey` begins with the id of its execution. */
   private readonly onHashed = (text: string): string | undefined => {
     const { instance, oldIds } = this.run.setup
-    if (!text.startsWith(instance.executionId)) return oldIds?.textFor(text)
+    if (!text.startsWith(instance.executionId)) {
+      return oldIds?.textFor(text, (id) => this.run.history.started.has(keys.child(id)))
+    }
     this.keys.onDerived(text)
     return undefined
   }
