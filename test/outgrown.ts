@@ -5,7 +5,7 @@ import type { TestModule } from "vitest/node"
 import type { Reporter } from "vitest/node"
 
 /** The limits on two quiet cores, in seconds. */
-const limits = { quickFile: 15, slowerFile: 60, quickTier: 120 }
+const limits = { quickFile: 10, slowerFile: 60, quickTier: 120 }
 
 const isQuick = ({ project }: TestModule): boolean => project.name === "quick"
 
