@@ -72,7 +72,7 @@ export type Ground = Context.Context<Network.Network | Storage.Storage>
 
 /** Memory that survives its nodes. */
 export const ground: Effect.Effect<Ground, never, Scope.Scope> = Layer.build(
-  Layer.merge(Network.layerMemory({ serialise: true }), Storage.layerMemory)
+  Layer.fresh(Layer.merge(Network.layerMemory({ serialise: true }), Storage.layerMemory))
 )
 
 export interface Node {

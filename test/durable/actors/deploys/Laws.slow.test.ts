@@ -83,7 +83,7 @@ describe.each(Object.entries(adapters))("%s", (_, { mayRefuse, run }) => {
             )
           }
           const serve = (definition, change?) =>
-            Effect.tap(deploy(definition, change), ({ refusal }) => assert.isUndefined(refusal))
+            Effect.tap(deploy(definition, change), ({ refusal }) => Effect.sync(() => assert.isUndefined(refusal)))
           yield* Effect.gen(() => body({ deploy, serve }))
         }),
         50
