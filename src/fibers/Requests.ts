@@ -4,9 +4,12 @@
  *
  * @internal
  */
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as References from "effect/References"
+import * as Scheduler from "effect/Scheduler"
+import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import { makeSetting } from "./settings.js"
 
@@ -32,6 +35,10 @@ export const strip = <R>(references: Context.Context<R>): Context.Context<R> =>
 /** Runs an effect without the parts of the present request. The fibers that it starts lack them too. */
 export const outside = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.updateContext(effect, strip<R>)
+
+/** Like `strip`, for work that runs later and in real time, outside of any fiber. */
+export const lasting = (context: Context.Context<never>): Context.Context<never> =>
+  Context.omit(Clock.Clock, Scheduler.Scheduler, Scope.Scope)(strip(context))
 
 /** Returns the services that are not the same as in `around`. */
 export const without = (context: Context.Context<never>, around: Context.Context<never>): Context.Context<never> =>

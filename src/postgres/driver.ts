@@ -4,13 +4,9 @@
  * @internal
  */
 import type * as PgClient from "@effect/sql-pg/PgClient"
-import * as Clock from "effect/Clock"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 import * as Result from "effect/Result"
-import * as Scheduler from "effect/Scheduler"
-import * as Scope from "effect/Scope"
 import type { SqlClient } from "effect/sql/SqlClient"
 import type { SqlError } from "effect/sql/SqlError"
 import { createSecureContext, TLSSocket } from "node:tls"
@@ -65,15 +61,11 @@ export const checkClient = (sql: SqlClient): Effect.Effect<void, SqlError> => {
   return config === undefined ? Effect.void : checkTls(config)
 }
 
-/** A pool opens connections outside of any fiber, in real time, and long after the present request. */
-const lasting = (context: Context.Context<never>): Context.Context<never> =>
-  Context.omit(Clock.Clock, Scheduler.Scheduler, Scope.Scope)(Requests.strip(context))
-
-/** An Effect that computes the password keeps the present services, such as the `ConfigProvider`. */
+/** An Effect that computes the password keeps the present services, such as the `ConfigProvider`. A pool runs it long afterwards. */
 const withServices = (config: PgClient.PgPoolConfig): Effect.Effect<PgClient.PgPoolConfig> =>
   Effect.map(Effect.context<never>(), (context) =>
     Effect.isEffect(config.password)
-      ? { ...config, password: Effect.provideContext(config.password, lasting(context)) }
+      ? { ...config, password: Effect.provideContext(config.password, Requests.lasting(context)) }
       : config)
 
 /** Logs the settings of TLS that contradict each other. */

@@ -18,7 +18,8 @@
  * ```ts
  * import { Layer, Redacted } from "effect"
  * import { Network } from "synod"
- *  *
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
  * const peers = { a: { host: "10.0.0.1", port: 7000 }, b: { host: "10.0.0.2", port: 7000 } }
  * const store = PostgresActorStore.layerConnect({ url: Redacted.make("postgres://app@db/shop") }, { node: "a" }).pipe(
  *   Layer.provide(Network.layerTcp({ cluster: "shop", secret: process.env["SYNOD_SECRET"]!, node: "a", listen: peers.a, peers }))
@@ -102,7 +103,8 @@ export interface Options {
  * ```ts
  * import { PgClient } from "@effect/sql-pg"
  * import { Layer, Redacted } from "effect"
- *  *
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
  * // with the configuration of the client that the application already uses
  * const client = PgClient.layer({ url: Redacted.make("postgres://app@localhost/shop") })
  * const store = Layer.provide(PostgresActorStore.layer({ node: "a", schema: "carts" }), client)
@@ -170,7 +172,8 @@ const open = (client: SqlClient, schema: string, wanted: number | undefined) =>
  * ```ts
  * import { PgClient } from "@effect/sql-pg"
  * import { Config, Layer } from "effect"
- *  *
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
  * const store = PostgresActorStore.layerConfig({ node: Config.String("NODE") }).pipe(
  *   Layer.provide(PgClient.layerConfig({ url: Config.Redacted("DATABASE_URL") }))
  * )
@@ -190,7 +193,8 @@ export const layerConfig = (
  * @example
  * ```ts
  * import { Redacted } from "effect"
- *  *
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
  * const store = PostgresActorStore.layerConnect({ url: Redacted.make("postgres://app@localhost/shop") }, { node: "a" })
  * ```
  *
@@ -215,7 +219,8 @@ export const layerConnect = (
  * @example
  * ```ts
  * import { Config } from "effect"
- *  *
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
  * const store = PostgresActorStore.layerConnectConfig({ url: Config.Redacted("DATABASE_URL") }, { node: Config.String("NODE") })
  * ```
  *
@@ -237,7 +242,8 @@ export const layerConnectConfig = (
  * ```ts
  * import { PgClient } from "@effect/sql-pg"
  * import { Effect, Redacted } from "effect"
- *  *
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
  * const owner = PgClient.layer({ url: Redacted.make("postgres://owner@localhost/shop") })
  * const deploy = PostgresActorStore.migrate({ schema: "carts" }).pipe(Effect.provide(owner))
  * ```

@@ -1,6 +1,5 @@
 import { Clock, Effect, Random, Schema } from "effect"
 import { Actor, DurableActor } from "synod"
-import { timeOfDay } from "synod/time/Clocks"
 import { expect } from "vitest"
 import { scaled } from "../../scale.js"
 import { outcomeOf, range, story, together } from "../actors/stage.js"
@@ -64,10 +63,10 @@ story("a stream continues with a fresh token, and ends without one", function*(s
     authenticate: ({ token }) => ({ id: "ann", expiresAt: Number(token) })
   })
   const clock = yield* Clock.Clock
-  let [cached, asked] = [String(timeOfDay(clock) + 2_000), 0]
+  let [cached, asked] = [String(clock.currentTimeMillisUnsafe() + 2_000), 0]
   const token = ({ refresh }) => {
     if (++asked === 2) throw new Error("offline")
-    return Effect.succeed(refresh ? cached = String(timeOfDay(clock) + 2_000) : cached)
+    return Effect.succeed(refresh ? cached = String(clock.currentTimeMillisUnsafe() + 2_000) : cached)
   }
   const [fixed, fresh] = [yield* page({ token: cached }), yield* page({ token })]
   const [ended, sums] = [yield* collect(fixed.events(Tills, "x")), yield* collect(fresh.watch(Tills, "x", new Sum()))]
