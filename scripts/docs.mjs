@@ -36,7 +36,7 @@ const compareWithExamples = (page) => {
 const follow = (page) => {
   const blocks = blocksOf(root, page)
   if (!blocks.some(({ kind }) => kind === "console")) return
-  const folder = join(root, "build", "docs")
+  const folder = join(project, "transcripts")
   fs.rmSync(folder, { recursive: true, force: true })
   fs.mkdirSync(folder, { recursive: true })
   const synod = join(distOf(project), "cli", "main.js")
@@ -44,7 +44,7 @@ const follow = (page) => {
 
   if (!read(page).includes("examples/models")) return
   for (const file of new Set(blocks.flatMap((block) => block.file ?? []))) {
-    if (read(`examples/models/${file}`) !== read(`build/docs/${file}`)) {
+    if (read(`examples/models/${file}`) !== fs.readFileSync(join(folder, file), "utf8")) {
       failures.push(`examples/models/${file} is not the last form of the file on ${page}`)
     }
   }

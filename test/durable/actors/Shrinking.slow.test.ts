@@ -70,7 +70,8 @@ describe("the keys of users", () => {
   let rowsRead = 0
   const counting = (store) => ({
     ...store,
-    scan: (ranges) => Effect.tap(store.scan(ranges), (pages) => pages.forEach(({ rows }) => rowsRead += rows.length))
+    scan: (ranges) =>
+      Effect.tap(store.scan(ranges), (pages) => Effect.sync(() => pages.forEach(({ rows }) => rowsRead += rows.length)))
   })
   story("are not read while they are not due", function*({ host }) {
     const a = yield* host("a", [Account])

@@ -18,7 +18,7 @@ describe("synod actors workflows", () => {
     const filtered = await actors("workflows list --status waiting --workflow Payout --workflow-version 1 --json")
     expect(JSON.parse(filtered.stdout).executionId).toBe(waiting)
     const { stdout } = await actors(`workflows show Payout ${waiting}`)
-    expect(stdout).toMatch(/#+ +activity charge +succeeded\n.*\n.*-+ +sleep patience +open +until 2/)
+    expect(stdout).toMatch(/#+ +activity charge +succeeded +null\n.*\n.*-+ +sleep patience +open +until 2/)
     expect(stdout).not.toContain("\u001b")
     const first = await actors(`workflows show Payout ${waiting} --limit 3`)
     const rest = await actors(`workflows show Payout ${waiting} --json ${/--cursor \S+/.exec(first.stderr)}`)
