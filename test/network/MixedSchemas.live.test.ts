@@ -123,7 +123,7 @@ describe.each(Object.entries(networks))("nodes with changed Schemas: %s", (_name
       assert.isUndefined(old.endpoint.peer!(b)?.declaration)
       const young = yield* joined(two, b, after)
       const speech = (codec: typeof before | typeof after) => ({
-        protocol: 8,
+        protocol: 9,
         declaration: JSON.stringify(SchemaChange.describe<unknown, unknown>(codec as Codec.Codec<unknown>))
       })
       yield* until(() =>

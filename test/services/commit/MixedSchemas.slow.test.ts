@@ -81,7 +81,7 @@ describe("payloads between nodes whose Schemas differ", () => {
         join: (options) =>
           Effect.map(network.join(options), (endpoint) => ({
             ...endpoint,
-            peer: () => ({ protocol: 8, declaration: declare(new Map([["till", before as Codec<unknown>]])) })
+            peer: () => ({ protocol: 9, declaration: declare(new Map([["till", before as Codec<unknown>]])) })
           }))
       }
       const nodes = ["a", "b"]

@@ -73,7 +73,8 @@ story("a short range does not go through all rows that its step has written", fu
 let scanned = 0
 const metered = (store) => ({
   ...store,
-  scan: (ranges) => Effect.tap(store.scan(ranges), (pages) => pages.forEach(({ rows }) => scanned += rows.length))
+  scan: (ranges) =>
+    Effect.tap(store.scan(ranges), (pages) => Effect.sync(() => pages.forEach(({ rows }) => scanned += rows.length)))
 })
 
 story("ranges that begin anywhere read the rows that their step has removed only once", function*({ host }) {

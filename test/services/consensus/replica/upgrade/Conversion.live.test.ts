@@ -34,7 +34,7 @@ const live = (directory) => KeyValue.layer.pipe(
   Layer.provide(layer({ node: "a", nodes: ["a"], snapshotEvery: 4, checkpointBytes: 65536, pagedImageBytes: Number(limit) })),
   Layer.provide(layerFile({ directory, segmentBytes: 65536 })),
   Layer.provide(layerMemory()),
-  Layer.provide(Logger.remove(Logger.defaultLogger))
+  Layer.provide(Logger.layer([]))
 )
 const say = (line) => process.stdout.write(line + "\\n")
 const act = Effect.gen(function*() {
