@@ -4,6 +4,7 @@ import { Effect, Layer } from "effect"
 import { ActorStore, DurableActor, DurableActors } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import * as DurableActorTest from "synod/lab/testing/DurableActorTest"
+import { onTestFinished, vi } from "vitest"
 import { OrderLive, Payments, RepaymentLive, ShowLive } from "../../../examples/shop/actors.js"
 import { Declined, Order, Paid, Pay, Place, Progress, SeatMap, Show } from "../../../examples/shop/shared.js"
 
@@ -67,8 +68,10 @@ story(
 )
 
 story(
-  "a payment after the expiry is refunded once, and takes nobody's seat",
+  "a payment after the expiry is refunded once, and takes nobody's seat, however long a thread needs for a hash",
   Effect.fn(function*(provider) {
+    const digest = vi.spyOn(crypto.subtle, "digest").mockReturnValue(new Promise(() => {}))
+    onTestFinished(() => digest.mockRestore())
     yield* place("ann", 0, 0)
     yield* send("ann", pay)
     yield* pass(130)

@@ -483,7 +483,7 @@ export const make = (
         return Context.merge(context, Context.add(servicesOf(node, mode), DurableActors, node))
       }
     )
-    const tasks = new Tasks(Requests.strip(references), clock, mode)
+    const tasks = new Tasks(mode.services(Requests.strip(references)), clock, mode)
     // the time of day keeps two starts apart also if the program fixes the seed of Random
     const incarnation =
       ((yield* Random.nextIntBetween(0, 2 ** 30, { halfOpen: true })) * 2 ** 22 + Math.floor(tasks.wallClock())) %

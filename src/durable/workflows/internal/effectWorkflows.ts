@@ -17,6 +17,7 @@ import type * as DurableClock from "effect/workflow/DurableClock"
 import * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as Workflow from "effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
+import { withDigest } from "../../../fibers/digests.js"
 import { type FiberObserver, observing, type Services } from "../../../fibers/Surroundings.js"
 import * as Clocks from "../../../time/Clocks.js"
 import { fromEffect3 } from "./effect3/json.js"
@@ -36,15 +37,6 @@ type AnySchema = Schema.Codec<unknown, unknown>
 
 const decoder = new TextDecoder()
 
-/** Returns an object that differs from `real` in one member. The methods of WebCrypto need their own object as `this`. */
-const withMember = <A extends object, K extends keyof A>(real: A, name: K, member: A[K]): A =>
-  new Proxy(real, {
-    get: (_, key) => {
-      const found: unknown = key === name ? member : Reflect.get(real, key)
-      return typeof found === "function" ? found.bind(real) : found
-    }
-  })
-
 /** Returns services under which Effect hashes what `onText` returns for the text of a key or an id, and dies if that throws. */
 export const watchingHashes = (
   context: Context.Context<never>,
@@ -55,7 +47,7 @@ export const watchingHashes = (
     const other = data instanceof Uint8Array ? onText(decoder.decode(data)) : undefined
     return real.subtle.digest(algorithm, other === undefined ? data : new TextEncoder().encode(other))
   }
-  return [[WebCrypto, withMember(real, "subtle", withMember(real.subtle, "digest", digest))]]
+  return [[WebCrypto, withDigest(real, digest)]]
 }
 
 /** Returns the execution and the deferred that a token names. Throws if it is no token. */

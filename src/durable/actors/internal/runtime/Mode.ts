@@ -4,8 +4,12 @@
  *
  * Waits that also end when a TestClock stands still are in `time/Standstill.ts`, because plain actors have them too.
  */
+import * as Context from "effect/Context"
+import { WebCrypto } from "effect/crypto/WebCrypto"
 import * as Effect from "effect/Effect"
 import { constUndefined, identity } from "effect/Function"
+import { createHash } from "node:crypto"
+import { withDigest } from "../../../../fibers/digests.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import * as Durations from "../../../../time/Durations.js"
 
@@ -42,6 +46,8 @@ export interface Mode {
 
   // ---- What surrounds a handler or a job
 
+  /** Adapts the services that the node gives to handlers and jobs. */
+  readonly services: (context: Context.Context<never>) => Context.Context<never>
   /** Passes what only serves operators, such as a report, a metric or a span. */
   readonly forOperators: Optional
   /** Passes what watches each operation of a workflow. It notices retries, so that an interruption can end them. */
@@ -73,6 +79,7 @@ export const production: Mode = {
   pause: (millis) => Durations.sleep(millis),
   settled: undefined,
   requireRest: () => Effect.void,
+  services: identity,
   forOperators: identity,
   watcher: identity,
   shortcut: identity,
@@ -85,6 +92,19 @@ export const production: Mode = {
     })
 }
 
+/** WebCrypto computes the id of an execution in a thread, and a test cannot see that a job is waiting for it. */
+const hashingAtOnce = (context: Context.Context<never>): Context.Context<never> => {
+  const real = Context.get(context, WebCrypto)
+  return Context.add(
+    context,
+    WebCrypto,
+    withDigest(real, (algorithm, data) =>
+      algorithm === "SHA-256" && data instanceof Uint8Array
+        ? Promise.resolve(Uint8Array.from(createHash("sha256").update(data).digest()).buffer)
+        : real.subtle.digest(algorithm, data))
+  )
+}
+
 /** A test need not move its clock for the node to go on, and may pass days without stopping for each poll. */
 export const onTestClock: Mode = {
   ...production,
@@ -94,6 +114,7 @@ export const onTestClock: Mode = {
     change === undefined
       ? nextTurn
       : Effect.raceFirst(Effect.interruptible(Durations.sleep(millis)), Effect.interruptible(change())),
+  services: hashingAtOnce,
   crash: constUndefined
 }
 
