@@ -66,7 +66,7 @@ it("tells equal crashes once", async () => {
 })
 
 it("names the line of a crash", () =>
-  gives(check({ Go: () => JSON.parse("{") }), "violated", /CRASHES.*Story\.test\.ts:\d+/))
+  gives(check({ Go: () => JSON.parse("{") }), "violated", /CRASHES.*Story\.slow\.test\.ts:\d+/))
 
 it("says that a reminder repeats", () =>
   gives(
