@@ -3,7 +3,7 @@ import { expect } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
 
-export const users = ["ann", "bob", "cy", "di", "eve", "fay"]
+const users = ["ann", "bob", "cy", "di", "eve", "fay"]
 const User = Context.Service<string>("test/User")
 
 /** A storage that is enabled slows down all promises of the process. */
