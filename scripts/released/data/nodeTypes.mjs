@@ -30,7 +30,7 @@ export const applicationOf = ({ Actor, ActorNode, DurableActor }, { isBroken = f
     messages: [Add, Show, Place, Fragile],
     private: [Note],
     jobs: [Charge],
-    // otherwise a send whose handler crashes is retried for ever, and becomes no dead letter
+    // otherwise a send whose handler crashes is retried forever, and becomes no dead letter
     ...isBroken && { order: "relaxed" },
     state: Schema.Struct({ cents: Schema.Int, notes: Schema.Array(Schema.String) }),
     initial: () => ({ cents: 0, notes: [] }),
