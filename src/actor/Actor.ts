@@ -12,8 +12,9 @@ import type * as Scope from "effect/Scope"
 import type { Reason } from "./DeathWatch.js"
 import type { MessageClass, Reply } from "./declare/Actor.js"
 import type { AnyHandlers, Needs } from "./declare/internal/generators.js"
-import type { NotAState, StateOf } from "./declare/internal/state.js"
+import type { HookNeeds, Initial, InitialError, InitialState, Stopping } from "./declare/internal/hooks.js"
 import { later as makeLater } from "./internal/Envelope.js"
+import { runnableInitial, runnableStopping } from "./internal/generators.js"
 import { whileAsked } from "./internal/interruption.js"
 import { makeStreamClass } from "./internal/streams.js"
 import type { AnyClass, Behavior, Definition, Streamed } from "./internal/types.js"
@@ -125,9 +126,6 @@ export const later = <S>(next: S): Reply<never, S> => makeLater(next)
  */
 export const interruptible: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R> = whileAsked
 
-type ErrorOf<I> = I extends Effect.Effect<infer _S, infer E, infer _R> ? E : never
-type ContextOf<I> = I extends Effect.Effect<infer _S, infer _E, infer R> ? R : never
-
 /** @since 0.1.0 */
 export type { Behavior, Definition } from "./internal/types.js"
 
@@ -142,6 +140,8 @@ export type { Behavior, Definition } from "./internal/types.js"
  * - `afterBatch` receives the state after each batch of messages, and before the actor waits for the first time after a
  *   start or restart. It returns the next state, as a plain value. A driver uses it to write the results of many
  *   messages together.
+ *
+ * `initial` and `stopping` can be generator functions that yield Effects, as handlers can.
  *
  * A state cannot be an Effect. TypeScript infers `never[]` for a literal `[]`, so annotate its type.
  *
@@ -165,21 +165,21 @@ export type { Behavior, Definition } from "./internal/types.js"
 export const make = <
   const Classes extends ReadonlyArray<AnyClass>,
   I,
-  RS = never,
+  Stop extends Stopping = never,
   const Private extends ReadonlyArray<AnyClass> = []
 >(name: string, options: {
   readonly messages: Classes
   readonly private?: Private
-  readonly initial: (self: Self<InstanceType<Classes[number] | Private[number]>>) => I & NotAState<I>
-  readonly stopping?: (state: StateOf<I>, reason: Reason) => Effect.Effect<void, never, RS>
-  readonly afterBatch?: (state: StateOf<I>) => StateOf<I>
+  readonly initial: (self: Self<InstanceType<Classes[number] | Private[number]>>) => Initial<I>
+  readonly stopping?: (state: InitialState<I>, reason: Reason) => Stop
+  readonly afterBatch?: (state: InitialState<I>) => InitialState<I>
 }): {
-  readonly on: <const H extends AnyHandlers<StateOf<I>, InstanceType<Classes[number] | Private[number]>>>(
+  readonly on: <const H extends AnyHandlers<InitialState<I>, InstanceType<Classes[number] | Private[number]>>>(
     handlers: H | ((self: Self<InstanceType<Classes[number] | Private[number]>>) => H)
   ) => Behavior<
     InstanceType<Classes[number]>,
-    ErrorOf<I>,
-    Exclude<ContextOf<I> | Needs<H> | RS, Scope.Scope>
+    InitialError<I>,
+    Exclude<HookNeeds<I> | Needs<H> | HookNeeds<Stop>, Scope.Scope>
   >
 } => ({
   on: (handlers) => ({
@@ -189,9 +189,9 @@ export const make = <
     definition: {
       name,
       messages: [...options.messages, ...options.private ?? []],
-      initial: options.initial,
+      initial: runnableInitial(name, options.initial),
       handlers,
-      stopping: options.stopping,
+      stopping: runnableStopping(options.stopping),
       afterBatch: options.afterBatch
     } as unknown as Definition
   })

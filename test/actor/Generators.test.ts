@@ -95,3 +95,26 @@ it.effect("a generator that an ordinary function returns is the next state, with
     Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(String(message)))]))
   )
 })
+
+it.effect("initial and stopping can be generator functions", () =>
+  Effect.gen(function*() {
+    const journal = []
+    const Hooks = Actor.make("Hooks", {
+      messages: [Deposit, Withdraw],
+      *initial() {
+        yield* Effect.addFinalizer(() => Effect.sync(() => journal.push("closed")))
+        const fee = yield* Fee
+        return fee > 0 ? 10 * fee : yield* Effect.fail("no fee")
+      },
+      *stopping(balance, reason) {
+        journal.push([balance, reason._tag, yield* Fee])
+      }
+    }).on(handlers)
+
+    const ref = yield* Effect.provideService(ActorSystem.spawn(Hooks, { supervision: Supervision.restart() }), Fee, 1)
+    for (const amount of [5, -1, 2]) yield* ActorRef.tell(ref, new Deposit({ amount }))
+    expect(yield* ActorRef.ask(ref, new Withdraw({ amount: 1 }))).toBe(10)
+    yield* ActorSystem.stop(ref)
+    expect(journal).toEqual(["closed", [10, "Stopped", 1], "closed"])
+    expect(yield* Effect.flip(Effect.provideService(ActorSystem.spawn(Hooks), Fee, 0))).toBe("no fee")
+  }).pipe(Effect.provide(ActorSystem.layerLocal())))

@@ -64,3 +64,56 @@ test("a generator has the failures and the result of its message", () => {
   expect(Plain.on).type.not.toBeCallableWith({ Close, Pay: yielding(Effect.fail(1)) })
   expect(Plain.on).type.not.toBeCallableWith({ Close, Pay: yielding(Effect.sync(initial)) })
 })
+
+test("initial and stopping give their state, failures and services", () => {
+  const behavior = Actor.make("Hooks", {
+    messages: [Close],
+    *initial(self) {
+      self.timers.once("close", "1 hour", new Close())
+      yield* Effect.addFinalizer(() => Effect.void)
+      const rate = yield* Rates
+      if (rate < 0) return yield* Effect.fail("negative" as const)
+      if (rate === 0) yield* Effect.fail(0 as const)
+      return { rate, sum: 0 }
+    },
+    *stopping(state, reason) {
+      expect(state).type.toBe<{ rate: number; sum: number }>()
+      yield* Effect.log(reason._tag)
+      const mail = yield* Mailer
+      mail("stopped")
+    }
+  }).on({ Close: (state) => ({ ...state, sum: state.sum + 1 }) })
+  expect(behavior).type.toBe<Actor.Behavior<Close, "negative" | 0, Mailer | Rates>>()
+
+  const simple = Actor.make("Simple", {
+    messages: [Close],
+    *initial() {
+      yield* Effect.void
+      return 0
+    },
+    stopping: () => Effect.callback<void>((resume) => resume(Effect.void))
+  }).on({ Close: (count) => count + 1 })
+  expect(simple).type.toBe<Actor.Behavior<Close, never, never>>()
+})
+
+test("stopping cannot fail, and a generator cannot end with an Effect as the state", () => {
+  const ending = <A, E>(effect: Effect.Effect<A, E>) =>
+    function*() {
+      return yield* effect
+    }
+  expect(Actor.make).type.toBeCallableWith("A", { messages: [], initial, stopping: ending(Effect.void) })
+  expect(Actor.make).type.not.toBeCallableWith("A", { messages: [], initial, stopping: ending(Effect.fail("no")) })
+  expect(Actor.make).type.not.toBeCallableWith("A", { messages: [], initial: ending(Effect.exit(Effect.void)) })
+})
+
+test("a generator of other values is a state", () => {
+  const numbers = function*() {
+    yield 1
+  }
+  Actor.make("Numbers", { messages: [Close], initial: () => numbers() }).on({
+    Close: (state) => {
+      expect(state).type.toBe<ReturnType<typeof numbers>>()
+      return state
+    }
+  })
+})

@@ -14,6 +14,9 @@ GeneratorObject.prototype = ofGeneratorFunctions.prototype
 
 export const isGenerator = (value: unknown): value is Program<unknown, unknown> => value instanceof GeneratorObject
 
+const isGeneratorFunction = (value: unknown): boolean =>
+  typeof value === "function" && Object.getPrototypeOf(value) === ofGeneratorFunctions
+
 /** Returns the Effect that runs a generator, once. Any other result is returned itself. */
 export const lifted = <A>(result: A): Exclude<A, Program<unknown, unknown>> =>
   // each caller accepts an Effect in the place of its generator
@@ -26,18 +29,34 @@ type Handler = (state: unknown, message: unknown) => unknown
  * function is the next state. So is one that replaces a generator.
  */
 export const runnable = (handler: Handler): Handler =>
-  typeof handler === "function" && Object.getPrototypeOf(handler) === ofGeneratorFunctions
+  isGeneratorFunction(handler)
     ? (state, message) => isGenerator(state) ? handler(state, message) : lifted(handler(state, message))
     : handler
 
-let hasWarned = false
+/** Lets `initial` be a generator function. A generator from another kind of function is the first state. */
+export const runnableInitial = <Self>(name: string, initial: (self: Self) => unknown): (self: Self) => unknown => {
+  if (isGeneratorFunction(initial)) return (self) => lifted(initial(self))
+  return (self) => {
+    const state = initial(self)
+    return isGenerator(state) ? withWarning(state, "initial", name) : state
+  }
+}
 
-/** The types cannot tell a generator method from a function that wraps one, so the first such state gets a warning. */
-export const asState = (generator: unknown, before: unknown, tag: string): Effect.Effect<unknown> => {
-  if (hasWarned || isGenerator(before)) return Effect.succeed(generator)
-  hasWarned = true
-  const text =
-    `the handler of ${tag} has returned a generator, which is now the state of its actor. If it should run ` +
-    "instead, make the handler a generator function that ends with `return yield* ...`"
+/** Lets `stopping` return a generator. */
+export const runnableStopping = <S, Why>(stopping: ((state: S, reason: Why) => unknown) | undefined) =>
+  stopping && ((state: S, reason: Why): unknown => lifted(stopping(state, reason)))
+
+/** Returns the Effect that makes a generator the next state. */
+export const asState = (generator: unknown, before: unknown, tag: string): Effect.Effect<unknown> =>
+  isGenerator(before) ? Effect.succeed(generator) : withWarning(generator, "the handler", tag)
+
+const warned = new Set<string>()
+
+/** The types cannot tell a generator function from a function that wraps one, so the first such state gets a warning. */
+const withWarning = (generator: unknown, part: "initial" | "the handler", owner: string): Effect.Effect<unknown> => {
+  if (warned.has(part)) return Effect.succeed(generator)
+  warned.add(part)
+  const text = `${part} of ${owner} has returned a generator, which is now the state of its actor. If it should run ` +
+    `instead, make ${part} a generator function that ends with \`return yield* ...\``
   return Effect.as(ObservedLog.warning(text), generator)
 }
