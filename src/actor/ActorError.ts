@@ -10,11 +10,8 @@
  *
  * const priceOf = (item: string, shop: ActorRef.ActorRef<Price>) =>
  *   ActorRef.ask(shop, new Price({ item })).pipe(
- *     Effect.catchTags({
- *       MailboxFull: () => Effect.succeed("busy"), // the request was not handled
- *       AskTimeout: () => Effect.succeed("slow"), // it may still be handled
- *       ActorTerminated: ({ reason }) => Effect.succeed(`closed: ${reason._tag}`)
- *     })
+ *     // a request that has not run is safe to send again
+ *     Effect.retry({ while: (error) => !error.mayHaveRun, times: 3 })
  *   )
  * ```
  *
@@ -25,22 +22,43 @@ import * as Data from "effect/Data"
 import * as Inspectable from "effect/Inspectable"
 import type { Address, Reason } from "./DeathWatch.js"
 
+/** What each error of an ask says about its request. */
+interface Unanswered {
+  readonly address: Address
+  /**
+   * False if it is certain that no handler has begun with the request, and that none will. The request is then safe to
+   * send again. A request that was stashed or forwarded has begun.
+   *
+   * @since 0.10.0
+   */
+  readonly mayHaveRun: boolean
+}
+
+/** The argument of such an error's constructor. `mayHaveRun` defaults to true. */
+type Given<Fields> = Fields & { readonly address: Address; readonly mayHaveRun?: boolean | undefined }
+
+const fateOf = ({ mayHaveRun }: Unanswered): string =>
+  mayHaveRun ? "The request may have run" : "The request has not run"
+
 /**
- * The actor terminated before it answered, or crashed while it handled this request. It may have handled a part of the
- * request.
+ * The actor stopped, crashed or was restarted before it answered. A supervised actor may still be running.
  *
  * @since 0.1.0
  * @category errors
  */
-export class ActorTerminated extends Data.TaggedError("ActorTerminated")<{
-  readonly address: Address
-  readonly reason: Reason
-}> {
+export class ActorTerminated extends Data.TaggedError("ActorTerminated")<Unanswered & { readonly reason: Reason }> {
+  constructor({ address, mayHaveRun = true, reason }: Given<{ readonly reason: Reason }>) {
+    super({ address, reason, mayHaveRun })
+  }
+
   override get message(): string {
     const { address: { path }, reason } = this
-    return reason._tag === "Failed"
-      ? `${path} failed before it answered: ${String(Cause.squash(reason.cause))}`
-      : `${path} ended before it answered (${reason._tag})`
+    if (reason._tag === "Failed") {
+      return `${path} failed before it answered: ${String(Cause.squash(reason.cause))}. ` +
+        `${fateOf(this)}. If the actor is supervised, it may still be running`
+    }
+    const what = reason._tag === "Stopped" ? "was stopped or restarted" : "ended"
+    return `${path} ${what} before it answered (${reason._tag}). ${fateOf(this)}`
   }
 }
 
@@ -50,27 +68,29 @@ export class ActorTerminated extends Data.TaggedError("ActorTerminated")<{
  * @since 0.1.0
  * @category errors
  */
-export class AskTimeout extends Data.TaggedError("AskTimeout")<{
-  readonly address: Address
-  readonly millis: number
-}> {
+export class AskTimeout extends Data.TaggedError("AskTimeout")<Unanswered & { readonly millis: number }> {
+  constructor({ address, mayHaveRun = true, millis }: Given<{ readonly millis: number }>) {
+    super({ address, millis, mayHaveRun })
+  }
+
   override get message(): string {
-    return `${this.address.path} did not answer within ${this.millis} ms`
+    return `${this.address.path} did not answer within ${this.millis} ms. ${fateOf(this)}`
   }
 }
 
 /**
- * The mailbox was full. The actor did not receive the request and will not handle it.
+ * The mailbox was full, and the actor will not handle the request. Another actor may have begun with it, and forwarded it.
  *
  * @since 0.1.0
  * @category errors
  */
-export class MailboxFull extends Data.TaggedError("MailboxFull")<{
-  readonly address: Address
-  readonly capacity: number
-}> {
+export class MailboxFull extends Data.TaggedError("MailboxFull")<Unanswered & { readonly capacity: number }> {
+  constructor({ address, capacity, mayHaveRun = true }: Given<{ readonly capacity: number }>) {
+    super({ address, capacity, mayHaveRun })
+  }
+
   override get message(): string {
-    return `the mailbox of ${this.address.path} is full (${this.capacity} messages)`
+    return `the mailbox of ${this.address.path} is full (${this.capacity} messages). ${fateOf(this)}`
   }
 }
 

@@ -257,6 +257,7 @@ export class CellImpl implements Cell, Runnable {
       }
       const { message } = entry
       if (this.table.find(message._tag) === undefined) SlowPath.endAsk(entry, SlowPath.unknownTag(message))
+      entry.mayHaveRun = true
       if (!(entry instanceof Delivery)) return this.deliver(message)
       entry.isStarted = true
       return this.deliverAndReport(entry, message)

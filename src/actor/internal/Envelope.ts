@@ -50,6 +50,8 @@ interface TargetExtras {
 export class Ask implements Tagged {
   readonly _tag = askTag
   pending = true
+  /** Whether a handler has begun with it, or it has left for another node. */
+  mayHaveRun = false
   stashed = false
   /** Whether `self.reply` has answered it. Another answer is then a dead letter. */
   answered = false

@@ -4,7 +4,7 @@
  */
 import * as Cause from "effect/Cause"
 import * as Exit from "effect/Exit"
-import { ActorTerminated, MailboxFull } from "../ActorError.js"
+import { ActorTerminated, AskTimeout, MailboxFull } from "../ActorError.js"
 import type { DeadLetterReason } from "../DeadLetters.js"
 import type { Reason } from "../DeathWatch.js"
 import { onLeave } from "./actorFiber.js"
@@ -71,8 +71,19 @@ export const conclude = (cell: Cell, entry: Tagged, outcome: Answered<unknown, u
 export const answer = (cell: Cell, ask: Ask, exit: Exit.Exit<unknown, unknown>): void => {
   const value = exit._tag === "Success" ? exit.value : undefined
   const open = typeof value === "object" ? (ask.message as { [streamMark]?: OpenStream })[streamMark] : undefined
-  if (open === undefined) ask.end(exit)
+  if (open === undefined) ask.end(afterBegin(exit))
   else if (ask.isWanted()) open(cell, ask, value as Parameters<OpenStream>[2]) // the type of the request demands it
+}
+
+/** The error of a further ask can become the result of a request that has begun. It must then not deny that. */
+export const afterBegin = (exit: Exit.Exit<unknown, unknown>): Exit.Exit<unknown, unknown> =>
+  exit._tag === "Success" ? exit : Exit.failCause(Cause.map(exit.cause, asBegun))
+
+export const asBegun = (error: unknown): unknown => {
+  if (error instanceof ActorTerminated && !error.mayHaveRun) return new ActorTerminated({ ...error, mayHaveRun: true })
+  if (error instanceof AskTimeout && !error.mayHaveRun) return new AskTimeout({ ...error, mayHaveRun: true })
+  if (error instanceof MailboxFull && !error.mayHaveRun) return new MailboxFull({ ...error, mayHaveRun: true })
+  return error
 }
 
 /** Stores a request that will be answered later. */
@@ -177,11 +188,12 @@ export const lose = (cell: Cell, entry: Tagged): void => {
   if (entry instanceof Ask && !entry.isWanted()) return entry.deadlines.remove(entry)
   deadLetter(cell, entry, "overflow")
   if (!(entry instanceof Ask)) return
-  entry.end(Exit.fail(new MailboxFull({ address: cell.address, capacity: cell.options.mailbox.capacity })))
+  const { capacity } = cell.options.mailbox
+  entry.end(Exit.fail(new MailboxFull({ address: cell.address, capacity, mayHaveRun: entry.mayHaveRun })))
 }
 
 export const endAsk = (ask: Ask, reason: Reason): void => {
-  ask.end(Exit.fail(new ActorTerminated({ address: ask.target.address, reason })))
+  ask.end(Exit.fail(new ActorTerminated({ address: ask.target.address, reason, mayHaveRun: ask.mayHaveRun })))
 }
 
 export const deadLetter = (cell: Cell, entry: Tagged, reason: DeadLetterReason): void =>

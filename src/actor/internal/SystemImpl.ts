@@ -167,7 +167,7 @@ export class SystemImpl implements RemoteSystem {
         (effect) => this.background(effect),
         (ask) => {
           lapse(ask)
-          ask.end(Exit.fail(new AskTimeout({ address: ask.target.address, millis })))
+          ask.end(Exit.fail(new AskTimeout({ address: ask.target.address, millis, mayHaveRun: ask.mayHaveRun })))
         }
       )
       this.lists.set(millis, deadlines)

@@ -4,7 +4,7 @@ import { onLeave } from "./actorFiber.js"
 import type { Cell } from "./Cell.js"
 import { Ask } from "./Envelope.js"
 import { RemoteAsker } from "./fiber.js"
-import { takeAsk } from "./MailboxSlowPath.js"
+import { afterBegin, takeAsk } from "./MailboxSlowPath.js"
 import type { Tagged } from "./types.js"
 
 /**
@@ -15,7 +15,7 @@ export const forward = (
   cell: Cell,
   to: Cell,
   message: Tagged,
-  end: (ask: Ask, exit: Exit.Exit<unknown, unknown>) => void = (ask, exit) => ask.end(exit)
+  end: (ask: Ask, exit: Exit.Exit<unknown, unknown>) => void = (ask, exit) => ask.end(afterBegin(exit))
 ): void => {
   const ask = takeAsk(cell, message)
   if (ask === undefined) return void to.tell(message)

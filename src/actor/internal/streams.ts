@@ -29,7 +29,7 @@ import type { Cell, OpenStream } from "./Cell.js"
 import { later, streamMark } from "./Envelope.js"
 import { fork } from "./fiber.js"
 import { stop } from "./Lifecycle.js"
-import { endAsk } from "./MailboxSlowPath.js"
+import { asBegun, endAsk } from "./MailboxSlowPath.js"
 import { RefFromSelf } from "./remote/refSchema.js"
 import { RemoteRef } from "./remote/RemoteRef.js"
 import { Ring } from "./Ring.js"
@@ -213,7 +213,7 @@ export const read = (actor: Cell, request: Tagged, source: Cell): Stream.Stream<
     askFromFiber(source, new Pull({ reader, batch }), pullMillis).pipe(
       Effect.catchIf((error) => error instanceof AskTimeout && isSource(error), () => pull(reader, batch)),
       Effect.mapError((error) =>
-        error instanceof ActorTerminated && isSource(error) ? errorOf(ended ?? error.reason) : error
+        error instanceof ActorTerminated && isSource(error) ? errorOf(ended ?? error.reason) : asBegun(error)
       )
     ) as Effect.Effect<Batch, unknown> // the answer of a Pull
   const isSource = (error: AskTimeout | ActorTerminated) => error.address.incarnation === source.address.incarnation

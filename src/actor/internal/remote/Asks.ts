@@ -22,7 +22,7 @@ import type { Of, Outcome } from "./frames.js"
 import type { Link } from "./Link.js"
 import { schemaOf, type SenderSchema, write, type Written } from "./messageCodec.js"
 import { type Addressee, type Obstacle, overflow, unencodable, unreachable } from "./Obstacle.js"
-import { readOutcome, writeOutcome, writeReason } from "./outcomes.js"
+import { readOutcome, writeEnd, writeOutcome } from "./outcomes.js"
 
 export class Asks {
   /** The asks of this node that wait for their answers. */
@@ -49,6 +49,8 @@ export class Asks {
     if (ask.deadline < Number.POSITIVE_INFINITY) ask.deadlines.add(ask)
     const id = ++this.lastId
     this.sent.set(id, ask)
+    const { mayHaveRun } = ask
+    ask.mayHaveRun = true
     onLeave(ask, () => {
       if (!this.sent.delete(id)) return
       ask.deadlines.remove(ask)
@@ -58,6 +60,7 @@ export class Asks {
     const frame = { _tag: "Ask", id, path, incarnation, millis: ask.deadlines.millis, message } as const
     link.sendPayload(ask.message, frame, system.isTraced ? spanOf(ask.message) : undefined, (obstacle) => {
       this.sent.delete(id)
+      ask.mayHaveRun = mayHaveRun
       obstacle.dropAsk(system, to, ask)
     })
   }
@@ -74,7 +77,7 @@ export class Asks {
     const { arrivals, link } = this
     const opened = arrivals.open(frame, origin)[0]! // of a broadcast, the first routee answers
     if (opened instanceof Refusal) {
-      return link.send({ _tag: "Answer", id, outcome: { _tag: "Terminated", reason: writeReason(opened.reason) } })
+      return link.send({ _tag: "Answer", id, outcome: writeEnd(opened.reason, false) })
     }
     const { cell, message } = opened
     const asker = new RemoteAsker()
@@ -130,7 +133,7 @@ export class Asks {
         return void this.unsent.set(id, () => this.answer(id, ask, outcome, origin))
       }
       obstacle.dropTell(link.host.system, ask.target, ask.message)
-      link.send({ _tag: "Answer", id, outcome: { _tag: "Terminated", reason: writeReason(obstacle.reason) } })
+      link.send({ _tag: "Answer", id, outcome: writeEnd(obstacle.reason, ask.mayHaveRun) })
     }
     const frame = { _tag: "Answer", id, outcome } as const
     const isShared = origin.senderSchema.as === schemaOf(ask.message).of

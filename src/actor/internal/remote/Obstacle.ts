@@ -29,8 +29,8 @@ export class Obstacle {
   dropAsk(system: System, to: Addressee, ask: Ask): void {
     system.deadLetter(to, ask.message, this.deadLetterReason)
     // the asker may try again, as after any request that found no room
-    if (this === overflow) ask.end(Exit.fail(new MailboxFull({ address: to.address, capacity: 0 })))
-    else endAsk(ask, this.reason)
+    if (this !== overflow) return endAsk(ask, this.reason)
+    ask.end(Exit.fail(new MailboxFull({ address: to.address, capacity: 0, mayHaveRun: ask.mayHaveRun })))
   }
 }
 

@@ -20,22 +20,18 @@ const Reason = Schema.Union([
 ])
 export type WrittenReason = typeof Reason.Type
 
+const Terminated = Schema.TaggedStruct("Terminated", { reason: Reason, mayHaveRun: Schema.Boolean })
+const Full = Schema.TaggedStruct("Full", { capacity: Schema.Number, mayHaveRun: Schema.Boolean })
+const Timeout = Schema.TaggedStruct("Timeout", { millis: Schema.Number, mayHaveRun: Schema.Boolean })
+
 const Outcome = Schema.Union([
   Schema.TaggedStruct("Success", { bytes: Schema.Uint8Array }),
   Schema.TaggedStruct("Failure", { bytes: Schema.Uint8Array }),
   Schema.TaggedStruct("Defect", { fault: Fault }),
-  Schema.TaggedStruct("Terminated", { reason: Reason }),
-  Schema.TaggedStruct("Full", { capacity: Schema.Number }),
+  Terminated,
+  Full,
   // the error of an ask to another actor, with which the handler has failed
-  Schema.TaggedStruct("Relayed", {
-    node: Node,
-    ...Location,
-    error: Schema.Union([
-      Schema.TaggedStruct("Terminated", { reason: Reason }),
-      Schema.TaggedStruct("Full", { capacity: Schema.Number }),
-      Schema.TaggedStruct("Timeout", { millis: Schema.Number })
-    ])
-  })
+  Schema.TaggedStruct("Relayed", { node: Node, ...Location, error: Schema.Union([Terminated, Full, Timeout]) })
 ])
 export type Outcome = typeof Outcome.Type
 

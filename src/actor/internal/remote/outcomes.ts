@@ -56,25 +56,33 @@ export const writeOutcome = (
 type AskError = ActorTerminated | AskTimeout | MailboxFull
 type WrittenError = Extract<Outcome, { readonly _tag: "Relayed" }>["error"]
 
+export const writeEnd = (reason: Reason, mayHaveRun: boolean): Extract<Outcome, { readonly _tag: "Terminated" }> => ({
+  _tag: "Terminated",
+  reason: writeReason(reason),
+  mayHaveRun
+})
+
 const writeError = (error: AskError): WrittenError => {
+  const { mayHaveRun } = error
   switch (error._tag) {
     case "ActorTerminated":
-      return { _tag: "Terminated", reason: writeReason(error.reason) }
+      return writeEnd(error.reason, mayHaveRun)
     case "AskTimeout":
-      return { _tag: "Timeout", millis: error.millis }
+      return { _tag: "Timeout", millis: error.millis, mayHaveRun }
     case "MailboxFull":
-      return { _tag: "Full", capacity: error.capacity }
+      return { _tag: "Full", capacity: error.capacity, mayHaveRun }
   }
 }
 
 const readError = (address: Address, error: WrittenError): AskError => {
+  const { mayHaveRun } = error
   switch (error._tag) {
     case "Terminated":
-      return new ActorTerminated({ address, reason: readReason(error.reason) })
+      return new ActorTerminated({ address, reason: readReason(error.reason), mayHaveRun })
     case "Timeout":
-      return new AskTimeout({ address, millis: error.millis })
+      return new AskTimeout({ address, millis: error.millis, mayHaveRun })
     case "Full":
-      return new MailboxFull({ address, capacity: error.capacity })
+      return new MailboxFull({ address, capacity: error.capacity, mayHaveRun })
   }
 }
 
@@ -83,7 +91,7 @@ const written = (request: Tagged, _tag: "Success" | "Failure", value: unknown): 
   try {
     return { _tag, bytes: writeAnswer(request, _tag === "Success" ? "success" : "failure", value) }
   } catch (error) {
-    return { _tag: "Terminated", reason: { _tag: "Failed", fault: faultOf(Cause.die(error)) } }
+    return writeEnd({ _tag: "Failed", cause: Cause.die(error) }, true)
   }
 }
 

@@ -145,7 +145,10 @@ class Proxy {
   /** Puts the current message back in front of the mailbox, because its handler has not begun. */
   private takeBack(entry: Tagged): void {
     if (this.current !== undefined) this.current.isTakenBack = true
-    if (entry instanceof Ask) entry.isForwarded = false
+    if (entry instanceof Ask) {
+      entry.isForwarded = false
+      entry.mayHaveRun = false
+    }
     if (entry instanceof Delivery) entry.isStarted = false
     this.cell.current = undefined
     this.cell.mailbox.unshift(entry)
@@ -174,6 +177,7 @@ class Proxy {
     }
     const error = exit._tag === "Failure" ? Causes.onlyError(exit.cause) : undefined
     if (!(error instanceof ActorTerminated) || !this.isOwn(error.address)) return void ask.end(exit)
+    ask.mayHaveRun = error.mayHaveRun // the handler of the proxy does not count
     const reason = this.failure ?? (error.reason._tag === "NodeLost" ? this.death : error.reason)
     if (this.current?.ask === ask) this.current.reason = reason
     else endAsk(ask, reason)
