@@ -5,10 +5,12 @@ import process from "node:process"
 const inFlight = 64
 const itemCount = 1_000
 const messagesPerRally = 1_000
+const ringSize = 100
+const hopsPerRun = 10_000
 
 const require = createRequire(`${process.argv[2]}/`)
 const load = (name) => import(require.resolve(name))
-const { Deferred, Effect, Layer, Logger, ManagedRuntime, Schema } = await load("effect")
+const { Context, Deferred, Effect, Layer, Logger, ManagedRuntime, Queue, Schema } = await load("effect")
 const Synod = await load("./dist/index.js")
 const { Actor, ActorRef, ActorSystem, ClusterNode, DistributedLock, KeyValue, ReplicatedStateMachine } = Synod
 const { data, workload } = JSON.parse(process.argv[3])
@@ -47,6 +49,61 @@ const makeRally = Effect.gen(function*() {
   })
 })
 
+class Meter extends Context.Service()("Meter") {}
+
+/** The ways to write the handler of a ring. It reads a service, and passes the ball on with `pass`. */
+const stylesOf = (pass) => {
+  function* method(place, { left }) {
+    const meter = yield* Meter
+    meter.hops++
+    yield* pass(place, left)
+    return place
+  }
+  const gen = (place, { left }) =>
+    Effect.gen(function*() {
+      const meter = yield* Meter
+      meter.hops++
+      yield* pass(place, left)
+      return place
+    })
+  return { method, untraced: Effect.fnUntraced(method), gen, fn: Effect.fn("Ball")(method) }
+}
+
+/** Two kinds of members of a ring. `start` returns the address to which `send` sends. */
+const actors = {
+  start: (place, handler) =>
+    ActorSystem.spawn(Actor.make("Member", { messages: [Ball], initial: () => place }).on({ Ball: handler })),
+  send: ActorRef.tell
+}
+const queueLoops = {
+  start: (place, handler) =>
+    Effect.tap(
+      Queue.unbounded(),
+      (queue) => Effect.forkDetach(Effect.forever(Effect.flatMap(Queue.take(queue), (ball) => handler(place, ball))))
+    ),
+  send: Queue.offer
+}
+
+/** One ball goes round a ring until its count is used up. */
+const ring = (style, { send, start } = actors) => {
+  const members = []
+  let done
+  const pass = (place, left) =>
+    left === 1 ? Deferred.succeed(done, undefined) : send(members[(place + 1) % ringSize], new Ball({ left: left - 1 }))
+  const handler = stylesOf(pass)[style]
+  const run = Effect.gen(function*() {
+    done = yield* Deferred.make()
+    yield* send(members[0], new Ball({ left: hopsPerRun }))
+    yield* Deferred.await(done)
+  })
+  const prepare = Effect.gen(function*() {
+    for (let place = 0; place < ringSize; place++) members.push(yield* start(place, handler))
+    return () => run
+  })
+  const layer = Layer.merge(ActorSystem.layerLocal(), Layer.succeed(Meter, { hops: 0 }))
+  return { layer, prepare, weight: hopsPerRun, callers: 1 }
+}
+
 class Add extends Actor.Request("Add", { success: Schema.Int }) {}
 
 const Counter = Actor.make("Counter", { messages: [Add], initial: () => 0 }).on({
@@ -72,6 +129,11 @@ const workloads = {
     layer: ActorSystem.layerLocal(),
     prepare: Effect.map(ActorSystem.spawn(Counter), (ref) => () => ActorRef.ask(ref, new Add()))
   }),
+  "ring-method": () => ring("method"),
+  "ring-untraced": () => ring("untraced"),
+  "ring-gen": () => ring("gen"),
+  "ring-fn": () => ring("fn"),
+  "ring-fn-queue": () => ring("fn", queueLoops),
   propose: () =>
     proposing({
       state: Schema.Struct({ total: Schema.Int, last: Schema.Int }),
@@ -89,9 +151,9 @@ const workloads = {
     })
 }
 
-const { layer, prepare, weight = 1 } = workloads[workload]()
+const { callers = inFlight, layer, prepare, weight = 1 } = workloads[workload]()
 const node = ManagedRuntime.make(Layer.provideMerge(layer, Logger.layer([])))
-const operations = await node.runPromise(Effect.all(Array.from({ length: inFlight }, () => prepare)))
+const operations = await node.runPromise(Effect.all(Array.from({ length: callers }, () => prepare)))
 await node.runPromise(Effect.eventually(operations[0](0, 0)))
 
 const measure = async (millis) => {

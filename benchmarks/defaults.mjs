@@ -2,7 +2,8 @@
 // below its floor, which by default is 0.7 for durable actors, and 0.8 for puts, locks and plain actors.
 // usage: node benchmarks/defaults.mjs OTHER [--floor RATIO] [OLD_KEYS] [ROW...], after `npm run build`
 // OTHER is a tarball or a built checkout. The rows are plain, keyed, task, workflow, secret, old-keys, put, lock,
-// messages, asks, propose and propose-array. Without any, all run.
+// messages, asks, ring-method, ring-untraced, ring-gen, ring-fn, propose and propose-array. Without any, all run.
+// ring-fn does not use OTHER: it compares actors with loops on Effect's Queue.
 import { fork } from "node:child_process"
 import { randomBytes } from "node:crypto"
 import { once } from "node:events"
@@ -106,11 +107,18 @@ const compareBesideOldKeys = async () => {
   await compareAlone(["keyed", "workflow"], ` beside ${oldKeys.toLocaleString("en")} old keys`, data)
 }
 
+const startService = (checkout, workload) => start(checkout, { data: newStore(), workload }, "defaults-services.mjs")
+
 const compareService = async (name, workload) => {
-  const startIn = (checkout) => start(checkout, { data: newStore(), workload }, "defaults-services.mjs")
-  const nodes = await Promise.all([root, other].map(startIn))
+  const nodes = await Promise.all([root, other].map((checkout) => startService(checkout, workload)))
   // the digests of a user's machine cost one more sync, so its rows have no floor
   await compare(name, workload, ...nodes, workload.startsWith("propose") ? 0 : 0.8)
+  await stop(nodes)
+}
+
+const compareWithQueues = async () => {
+  const nodes = await Promise.all(["ring-fn", "ring-fn-queue"].map((workload) => startService(root, workload)))
+  await compare("hops with Effect.fn, beside loops on Effect's Queue", "ring-fn", ...nodes, 0)
   await stop(nodes)
 }
 
@@ -125,6 +133,10 @@ const rows = {
   lock: () => compareService("uncontended locks with their releases", "lock"),
   messages: () => compareService("messages between plain actors", "messages"),
   asks: () => compareService("asks of plain actors", "asks"),
+  "ring-method": () => compareService("hops with generator methods", "ring-method"),
+  "ring-untraced": () => compareService("hops with Effect.fnUntraced", "ring-untraced"),
+  "ring-gen": () => compareService("hops with Effect.gen", "ring-gen"),
+  "ring-fn": compareWithQueues,
   propose: () => compareService("commands of a machine with a small state", "propose"),
   "propose-array": () => compareService("commands of a machine with an array of 1,000 items", "propose-array")
 }

@@ -35,6 +35,21 @@ export const programParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   "~effect/Effect/successCont": ["function"]
 }
 
+/** The parts of the operation that runs a generator. It is also the frame that continues the generator. */
+export const generatorParts: Readonly<Record<string, ReadonlyArray<string>>> = {
+  "~effect/Effect/evaluate": ["function"],
+  "~effect/Effect/successCont": ["function"],
+  iterator: ["object"],
+  initial: ["undefined"]
+}
+
+/** Returns the operation to which `Effect.gen` evaluates without a fiber, or an empty object if there is none. */
+export const generatorFrame = (): object => {
+  const program = Effect.gen(function*() {}) as { readonly "~effect/Effect/evaluate"?: () => object }
+  const isSuspended = Object.getPrototypeOf(program) === Object.getPrototypeOf(Effect.suspend(() => Effect.void))
+  return (isSuspended ? program["~effect/Effect/evaluate"]?.() : undefined) ?? {}
+}
+
 const first = Effect.sync(() => undefined)
 
 export const programs = (): ReadonlyArray<object> => [Effect.as(first, 0), Effect.flatMap(first, Effect.succeed)]

@@ -3,7 +3,15 @@
  * version fails later, in the middle of a message.
  */
 import * as Effect from "effect/Effect"
-import { fiberParts, getCurrentVersion, installCommand, programParts, programs } from "./effectParts.js"
+import {
+  fiberParts,
+  generatorFrame,
+  generatorParts,
+  getCurrentVersion,
+  installCommand,
+  programParts,
+  programs
+} from "./effectParts.js"
 
 const kindOf = (value: unknown): string => value === null ? "null" : Array.isArray(value) ? "array" : typeof value
 
@@ -11,9 +19,13 @@ const missing = (value: object, parts: Readonly<Record<string, ReadonlyArray<str
   Object.entries(parts).filter(([name, kinds]) => !(name in value && kinds.includes(kindOf(Reflect.get(value, name)))))
     .map(([name]) => name)
 
-/** Throws an error that names a tested version if a part of this fiber or of these programs is missing. */
-export const assertSupported = (fiber: object, programs: ReadonlyArray<object>): void => {
-  const absent = [...missing(fiber, fiberParts), ...programs.flatMap((program) => missing(program, programParts))]
+/** Throws an error that names a tested version if a part of one of these objects is missing. */
+export const assertSupported = (fiber: object, programs: ReadonlyArray<object>, frame = generatorFrame()): void => {
+  const absent = [
+    ...missing(fiber, fiberParts),
+    ...programs.flatMap((program) => missing(program, programParts)),
+    ...missing(frame, generatorParts)
+  ]
   if (absent.length === 0) return
   throw new Error(
     `synod cannot run on effect ${getCurrentVersion()}, which lacks ${absent.join(", ")}. ` +

@@ -10,6 +10,7 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
 import * as Schema from "effect/Schema"
+import * as Tracer from "effect/Tracer"
 import * as FastCheck from "fast-check"
 import { AsyncLocalStorage } from "node:async_hooks"
 import * as Actor from "synod/actor/Actor"
@@ -34,12 +35,13 @@ class Missing extends Context.Service<Missing, number>()("test/Missing") {}
 const Preset = Context.Reference("test/Preset", { defaultValue: () => 5 })
 
 class Told extends Actor.Message("Told", { at: Schema.Int }) {}
+class Stepped extends Actor.Message("Stepped", { at: Schema.Int }) {}
 class Asked
   extends Actor.Request("Asked", { payload: { at: Schema.Int }, success: Schema.Number, failure: Schema.String })
 {}
 
 interface World {
-  readonly self: Self<Told | Asked>
+  readonly self: Self<Told | Stepped | Asked>
   /** Records a value, and whether the actor's fiber is the current one. Returns the value. */
   readonly see: (n: number) => number
   readonly tell: (n: number) => Effect.Effect<void>
@@ -57,11 +59,14 @@ const usual = {
   succeed: (n) => Effect.succeed(n + 1),
   sync: (n, { see }) => Effect.sync(() => see(n + 2)),
   tell: (n, { tell }) => Effect.as(tell(n), n + 3),
-  service: (n) => Effect.map(Given, (given) => n + given)
+  service: (n) => Effect.map(Given, (given) => n + given),
+  bareService: () => Given,
+  bareTell: (n, { tell }) => tell(n) as unknown as Result
 } satisfies Record<string, Part>
 
 const rare = {
   preset: (n) => Effect.map(Preset, (preset) => n + preset),
+  barePreset: () => Preset,
   missing: () => Missing,
   fail: () => Effect.fail("refused"),
   throws: () => Effect.sync(boom),
@@ -70,6 +75,25 @@ const rare = {
   holds: (n, { journal }) => Effect.as(hold(journal, "resource"), n),
   long: (n) => Array.from({ length: 40 }).reduce<Result>((all) => Effect.map(all, (m) => m + 1), Effect.succeed(n)),
   stops: (n, { self }) => Effect.as(Effect.sync(() => self.stop()), n),
+  chatty: (n, { see, tell }) =>
+    Effect.gen(function*() {
+      for (let i = 0; i < 100; i++) yield* i % 25 === 0 ? tell(i) : Given
+      return see(n)
+    }),
+  interruptedInBody: (n, { see, tell }) =>
+    Effect.gen(function*() {
+      interrupt(Fiber.getCurrent()!)
+      see(yield* Effect.succeed(n))
+      if (n % 2 === 1) yield* tell(n)
+      return see(n + 1)
+    }),
+  interruptedByTell: (n, { see }) =>
+    Effect.gen(function*() {
+      const fiber = Fiber.getCurrent()!
+      yield* ActorRef.tell({ offer: () => interrupt(fiber) } as never, new Told({ at: 0 }))
+      return see(n)
+    }),
+  ownIterator: (n) => Effect.gen(() => ({ next: () => ({ done: true, value: n + 1 }) }) as never),
   interruptedLast: (n) =>
     Effect.sync(() => {
       interrupt(Fiber.getCurrent()!)
@@ -80,18 +104,32 @@ const rare = {
 
 const leaves: Record<string, Part> = { ...usual, ...rare }
 
+function* inTurn(a: Part, b: Part, n: number, world: World) {
+  try {
+    const m = world.see(yield* a(n, world))
+    yield* world.tell(m)
+    return world.see(yield* b(m, world))
+  } catch {
+    return world.see(-1)
+  } finally {
+    yield* world.tell(-2)
+  }
+}
+
 const joins: Record<string, (a: Part, b: Part) => Part> = {
   flatMap: (a, b) => (n, world) => Effect.flatMap(a(n, world), (m) => b(world.see(m), world)),
   tap: (a, b) => (n, world) => Effect.suspend(() => Effect.tap(a(n, world), (m) => b(m, world))),
   catchAll: (a, b) => (n, world) => Effect.catch(a(n, world), () => b(n, world)),
   catchAllCause: (a, b) => (n, world) => Effect.catchCause(a(n, world), () => b(n, world)),
   provide: (a, b) => (n, world) => Effect.flatMap(a(n, world), (m) => Effect.provideService(b(n, world), Given, m)),
-  gen: (a, b) => (n, world) =>
-    Effect.gen(function*() {
-      const m = world.see(yield* a(n, world))
-      yield* world.tell(m)
-      return world.see(yield* b(m, world))
-    })
+  gen: (a, b) => (n, world) => Effect.gen(() => inTurn(a, b, n, world)),
+  fnUntraced: (a, b) => Effect.fnUntraced((n: number, world: World) => inTurn(a, b, n, world)),
+  fn: (a, b) => Effect.fn("both")((n: number, world: World) => inTurn(a, b, n, world)),
+  eager: (a, b) => (n, world) =>
+    Effect.suspend(Effect.fnUntracedEager(function*() {
+      yield* world.tell(n)
+      return yield* inTurn(a, b, yield* Given, world)
+    }))
 }
 
 type Plan = string | readonly [string, Plan, Plan]
@@ -106,7 +144,9 @@ const plans = (depth: number): FastCheck.Arbitrary<Plan> =>
     ? FastCheck.oneof(keyOf(usual), keyOf(usual), keyOf(rare))
     : FastCheck.oneof(plans(0), FastCheck.tuple(keyOf(joins), plans(depth - 1), plans(depth - 1)))
 
-type Command = readonly [plan: Plan, isAsked: boolean, pauses: boolean]
+type Command = readonly [plan: Plan, form: "told" | "method" | "asked", pauses: boolean]
+
+const forms = ["told", "method", "asked"] as const
 
 const textOf = (cause: Cause.Cause<unknown>) => String(Cause.squash(cause)).replaceAll(/#\d+/g, "").split("\n")[0]
 
@@ -118,7 +158,7 @@ const history = (commands: ReadonlyArray<Command>, options: ActorSystem.SpawnOpt
     const letters = yield* listen((system) => system.deadLetters)
     const other = yield* ActorSystem.spawn(scribe(journal, "other"), { mailbox })
     const behavior = Actor.make("one", {
-      messages: [Told, Asked],
+      messages: [Told, Stepped, Asked],
       initial: () => Effect.sync(() => 0),
       afterBatch: (n) => {
         journal.push(`batch ${n}`)
@@ -133,16 +173,22 @@ const history = (commands: ReadonlyArray<Command>, options: ActorSystem.SpawnOpt
       // the handlers also fail and lack services where their types forbid it
       const run = (n: number, at: number) =>
         partOf(commands[at]![0])(n, { self, see, tell, journal }) as Effect.Effect<number>
-      return { Told: (n, { at }) => run(n, at), Asked: (n, { at }) => Effect.map(run(n, at), (m) => Actor.reply(m, m)) }
+      return {
+        Told: (n, { at }) => run(n, at),
+        *Stepped(n, { at }) {
+          return see(yield* run(n, at))
+        },
+        Asked: (n, { at }) => Effect.map(run(n, at), (m) => Actor.reply(m, m))
+      }
     })
     const ref = yield* Effect.provideService(ActorSystem.spawn(behavior, options), Given, 7)
-    for (const [at, [, isAsked, pauses]] of commands.entries()) {
-      if (isAsked) {
+    for (const [at, [, form, pauses]] of commands.entries()) {
+      if (form === "asked") {
         const answer = Effect.exit(ActorRef.ask(ref, new Asked({ at }), { timeout: "1 hour" }))
         yield* Effect.forkScoped(
           Effect.map(answer, (exit) => journal.push(`answer ${Exit.isSuccess(exit) ? exit.value : textOf(exit.cause)}`))
         )
-      } else ActorRef.unsafeTell(ref, new Told({ at }))
+      } else ActorRef.unsafeTell(ref, form === "told" ? new Told({ at }) : new Stepped({ at }))
       if (pauses) yield* turn
     }
     yield* Effect.andThen(settle, settle)
@@ -169,9 +215,11 @@ const wakes = (step: Step, wait = settle) =>
     return loop.mock.calls.length > 0
   })
 
+const silent = { see: (n: number) => n, tell: () => Effect.void } as unknown as World
+
 describe("the short path", () => {
   property.live("gives the same history as the fiber", [
-    FastCheck.array(FastCheck.tuple(plans(3), FastCheck.boolean(), FastCheck.boolean()), {
+    FastCheck.array(FastCheck.tuple(plans(3), FastCheck.constantFrom(...forms), FastCheck.boolean()), {
       minLength: 1,
       maxLength: 6
     }),
@@ -183,6 +231,34 @@ describe("the short path", () => {
       const run = history(commands, { supervision, drain, shutdown: "1 hour" }, mailbox)
       expect(yield* local(run)).toEqual(yield* traced(run))
     }).pipe(timeless), { fastCheck: { numRuns: scaled(40, 150), seed: 1 } })
+
+  it.live.each(Object.keys(leaves))(
+    "gives the same history as the fiber if a generator yields %s",
+    (leaf) =>
+      Effect.gen(function*() {
+        const plans: ReadonlyArray<Plan> = [leaf, ["gen", leaf, "tell"], ["fnUntraced", "bareService", leaf]]
+        for (const mailbox of [Mailbox.unbounded, Mailbox.bounded(1)]) {
+          for (const command of plans.flatMap((plan) => forms.map((form): Command => [plan, form, false]))) {
+            // the first Effect of an actor starts its fiber
+            const commands: ReadonlyArray<Command> = [["sync", "told", true], command, ["sync", "told", false], command]
+            const run = history(commands, { supervision: Supervision.resume, shutdown: "1 hour" }, mailbox)
+            expect(yield* local(run), JSON.stringify(command)).toEqual(yield* traced(run))
+          }
+        }
+      }).pipe(timeless),
+    60_000
+  )
+
+  it.live("leaves every step to the fiber if a Tracer wraps them", () =>
+    Effect.gen(function*() {
+      const tracer = Tracer.make({
+        span: (options) => new Tracer.NativeSpan(options),
+        context: (operation, fiber) => operation["~effect/Effect/evaluate"](fiber)
+      })
+      const run = wakes((n) => Effect.gen(() => inTurn(usual.bareService, usual.succeed, n, silent)) as never)
+      expect(yield* local(run)).toBe(false)
+      expect(yield* Effect.withTracer(local(run), tracer)).toBe(true)
+    }))
 
   it.live("runs generators, services and tells, unless a Supervisor or tracing observes the actor", () =>
     Effect.gen(function*() {
@@ -210,6 +286,11 @@ describe("the short path", () => {
       const count = (n: number): Effect.Effect<number> =>
         n > 100 ? Effect.succeed(n) : Effect.suspend(() => count(n + 1))
       expect(yield* wakes(count)).toBe(true)
+      const reads = Effect.fnUntraced(function*(n: number) {
+        for (let i = 0; i < 10_000; i++) yield* Given
+        return n
+      })
+      expect(yield* wakes(reads as Step)).toBe(true)
     }).pipe(local))
 
   it.live.each([{ result: null }, { result: undefined }, { result: 1 }])(

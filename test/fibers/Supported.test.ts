@@ -2,7 +2,13 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
-import { fiberParts, installCommand, programParts, supportedRange } from "../../src/fibers/effectParts.js"
+import {
+  fiberParts,
+  generatorParts,
+  installCommand,
+  programParts,
+  supportedRange
+} from "../../src/fibers/effectParts.js"
 import { assertInstalled, assertSupported } from "../../src/fibers/effectVersion.js"
 
 const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"))
@@ -40,6 +46,9 @@ describe("the supported versions of Effect", () => {
       const fiber = yield* fiberWithout("")
       for (const part of Object.keys(programParts)) {
         expect(() => assertSupported(fiber, [{ _op: "Async" }])).toThrow(new RegExp(`lacks .*${part}`))
+      }
+      for (const part of Object.keys(generatorParts)) {
+        expect(() => assertSupported(fiber, [], {})).toThrow(new RegExp(`lacks .*${part}`))
       }
     }))
 })

@@ -182,9 +182,6 @@ export class RemoteAsker implements Asker {
   }
 }
 
-/** Returns the Effect that runs a generator, once. */
-export const running = (generator: Iterator<unknown>): Program => Effect.gen(() => generator as never)
-
 /** Like `Effect.raceFirst`, and waits for the finalizers of the loser. */
 export const raceToEnd = <A, E, R>(
   one: Effect.Effect<A, E, R>,

@@ -3,9 +3,9 @@
  * message, and V8 gives each such function a prototype of its own. That costs several times as much as the rest of a message.
  */
 import * as Effect from "effect/Effect"
+import { generatorFrame } from "../../fibers/effectParts.js"
 import * as ObservedLog from "../../fibers/ObservedLog.js"
 import type { Program } from "../declare/internal/generators.js"
-import { running } from "./fiber.js"
 
 /** `instanceof` only follows prototypes, whereas a lookup of `Symbol.toStringTag` is slow among states of many shapes. */
 function GeneratorObject(): void {}
@@ -17,10 +17,24 @@ export const isGenerator = (value: unknown): value is Program<unknown, unknown> 
 const isGeneratorFunction = (value: unknown): boolean =>
   typeof value === "function" && Object.getPrototypeOf(value) === ofGeneratorFunctions
 
+/** The operation with which Effect runs a generator, without the closure and the extra step of `Effect.gen`. */
+class Running {
+  readonly initial = undefined
+
+  constructor(readonly iterator: Program<unknown, unknown>) {}
+}
+Object.setPrototypeOf(Running.prototype, Object.getPrototypeOf(generatorFrame()))
+
+const { next } = GeneratorObject.prototype as Generator<unknown, unknown, unknown>
+
+/** `generator.next` is a slow lookup for each new generator function: it took half of the time of an `Effect.gen` handler. */
+export const resume = (generator: Program<unknown, unknown>, value: unknown): IteratorResult<unknown, unknown> =>
+  next.call(generator, value)
+
 /** Returns the Effect that runs a generator, once. Any other result is returned itself. */
 export const lifted = <A>(result: A): Exclude<A, Program<unknown, unknown>> =>
   // each caller accepts an Effect in the place of its generator
-  (isGenerator(result) ? running(result) : result) as Exclude<A, Program<unknown, unknown>>
+  (isGenerator(result) ? new Running(result) : result) as Exclude<A, Program<unknown, unknown>>
 
 type Handler = (state: unknown, message: unknown) => unknown
 
@@ -30,7 +44,10 @@ type Handler = (state: unknown, message: unknown) => unknown
  */
 export const runnable = (handler: Handler): Handler =>
   isGeneratorFunction(handler)
-    ? (state, message) => isGenerator(state) ? handler(state, message) : lifted(handler(state, message))
+    ? (state, message) => {
+      const generator = handler(state, message) as Program<unknown, unknown>
+      return isGenerator(state) ? generator : new Running(generator)
+    }
     : handler
 
 /** Lets `initial` be a generator function. A generator from another kind of function is the first state. */
