@@ -1,9 +1,10 @@
 /** What a model check shows of executions: their results to claims, and their events to the reader of a counterexample. */
 import * as Schema from "effect/Schema"
 import { errorsOf } from "../../../fibers/Causes.js"
+import { jsonOf } from "../../../network/codec/effect3/decoding.js"
 import type { Presentation } from "../../actors/internal/attachments.js"
 import type { JournalRecord, NoteRecord, StepRecord } from "../../actors/internal/journal/Journal.js"
-import { type AnyWorkflow, jsonOf } from "./effectWorkflows.js"
+import { type AnyWorkflow } from "./effectWorkflows.js"
 import {
   describeKey,
   type Entry,

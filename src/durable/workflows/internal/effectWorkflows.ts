@@ -19,8 +19,9 @@ import * as Workflow from "effect/workflow/Workflow"
 import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { withDigest } from "../../../fibers/digests.js"
 import { type FiberObserver, observing, type Services } from "../../../fibers/Surroundings.js"
+import { decodeJson } from "../../../network/codec/effect3/decoding.js"
+import { fromEffect3 } from "../../../network/codec/effect3/json.js"
 import * as Clocks from "../../../time/Clocks.js"
-import { fromEffect3 } from "./effect3/json.js"
 import { mayBeInterrupted } from "./finalizers.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "effect/workflow/Workflow"
@@ -33,7 +34,6 @@ export type Instance = WorkflowInstance["Service"]
 export type Engine = WorkflowEngine["Service"]
 export type Result = Workflow.Result<unknown, unknown>
 type AnyExit = Exit.Exit<unknown, unknown>
-type AnySchema = Schema.Codec<unknown, unknown>
 
 const decoder = new TextDecoder()
 
@@ -64,38 +64,10 @@ export const isInterruptible: Effect.Effect<boolean> = Effect.withFiber((fiber) 
 export const suspended = (cause: Cause.Cause<never> | undefined): Result =>
   new Workflow.Suspended(cause === undefined ? {} : { cause, failed: true })
 
-const jsonForms = new WeakMap<object, AnySchema>()
-
-/** Returns a Schema whose encoded side is JSON. The fiber that uses it has the services that it needs. */
-export const jsonOf = (given: unknown): AnySchema => {
-  const schema = given as AnySchema // the fiber that uses it has the services that it needs
-  const json = jsonForms.get(schema) ?? Schema.toCodecJson(schema)
-  jsonForms.set(schema, json)
-  return json
-}
-
-/** Reads a stored value. Only if that fails, it tries the result of `convert`, because Effect 3 may have written the value. */
-const readStored = <S, A, E>(
-  stored: S,
-  read: (stored: S) => Effect.Effect<A, E>,
-  convert: () => S
-): Effect.Effect<A, E> =>
-  Effect.catchEager(read(stored), (error) => {
-    const converted = convert()
-    return converted === stored ? Effect.fail(error) : read(converted)
-  })
-
-export const decodeJson = (schema: unknown, json: unknown): Effect.Effect<unknown, Schema.SchemaError> =>
-  Schema.decodeUnknownEffect(jsonOf(schema))(json)
-
-/** Also accepts the JSON of Effect 3. */
-export const decodeStored = (schema: unknown, json: unknown): Effect.Effect<unknown, Schema.SchemaError> =>
-  readStored(json, (one) => decodeJson(schema, one), () => fromEffect3(schema, json))
-
 export const exitFromEffect3 = (of: AnyActivity | AnyDeferred, exit: AnyExit): AnyExit =>
   exit._tag === "Success"
-    ? Exit.succeed(fromEffect3(Reflect.get(of, "successSchema"), exit.value))
-    : Exit.failCause(Cause.map(exit.cause, (error) => fromEffect3(Reflect.get(of, "errorSchema"), error)))
+    ? Exit.succeed(fromEffect3(Reflect.get(of, "successSchema"), exit.value, "Effect 3"))
+    : Exit.failCause(Cause.map(exit.cause, (error) => fromEffect3(Reflect.get(of, "errorSchema"), error, "Effect 3")))
 
 /** Each `Activity.make` brings a new Schema for its exit, whose parser would be compiled anew. That of its success is shared. */
 const decodeExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<AnyExit, unknown> => {
@@ -109,9 +81,11 @@ const decodeExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect
 /** Fails if Effect could not decode this exit of an activity or a deferred. Effect would turn that into a defect. */
 export const checkExit: (of: AnyActivity | AnyDeferred, exit: AnyExit) => Effect.Effect<unknown, unknown> = decodeExit
 
-/** Checks an exit of the history. Returns it still encoded, and converted if Effect 3 has written it. */
-export const checkStoredExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<AnyExit, unknown> =>
-  readStored(exit, (one) => Effect.as(decodeExit(of, one), one), () => exitFromEffect3(of, exit))
+/** Checks an exit of the history. Returns it still encoded, and converted if only Effect 3 can have written it. */
+export const checkStoredExit = (of: AnyActivity | AnyDeferred, exit: AnyExit): Effect.Effect<AnyExit, unknown> => {
+  const checked = (one: AnyExit) => Effect.as(decodeExit(of, one), one)
+  return Effect.catchEager(checked(exit), () => checked(exitFromEffect3(of, exit)))
+}
 
 /** Call it before the fiber of an instance is interrupted without a failure of the workflow. No compensation then runs. */
 export const abandon = (instance: Instance): void => {

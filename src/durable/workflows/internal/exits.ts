@@ -5,9 +5,10 @@ import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
+import { decodeJson, decodeStored, jsonOf } from "../../../network/codec/effect3/decoding.js"
 import { briefOf, textOf } from "../../actors/internal/errors.js"
 import { defectOf, type Detail, details, jsonOfDefect, printDefect } from "./defects.js"
-import { type AnyWorkflow, decodeJson, decodeStored, interruption, jsonOf } from "./effectWorkflows.js"
+import { type AnyWorkflow, interruption } from "./effectWorkflows.js"
 
 export type AnyExit = Exit.Exit<unknown, unknown>
 
@@ -131,8 +132,13 @@ export const encodeResult = (
     Effect.tap((text) => convert(workflow, exitOf(text), decodeJson))
   )
 
-export const decodePayload = ({ payloadSchema }: AnyWorkflow, text: string): Effect.Effect<unknown, unknown> =>
-  decodeStored(payloadSchema, JSON.parse(text))
+/** `edition` is that of its start. */
+export const decodePayload = (
+  { payloadSchema }: AnyWorkflow,
+  text: string,
+  edition: number
+): Effect.Effect<unknown, unknown> =>
+  decodeStored(payloadSchema, JSON.parse(text), edition === 3 ? "Effect 3" : "unknown")
 
 /** Fails unless the text can be stored, and can be decoded again. */
 export const encodePayload = (

@@ -4,10 +4,10 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { decodeStored, jsonOf } from "../../../network/codec/effect3/decoding.js"
+import { isRecord } from "../../../network/codec/effect3/forms.js"
+import { fromEffect3, toEffect3 } from "../../../network/codec/effect3/json.js"
 import { hashed } from "../../actors/internal/rows/rowKeys.js"
-import { isRecord } from "./effect3/forms.js"
-import { fromEffect3, toEffect3 } from "./effect3/json.js"
-import { decodeStored, jsonOf } from "./effectWorkflows.js"
 
 /** Leads to a field. `null` stands for each element of an array. */
 type Path = ReadonlyArray<string | null>

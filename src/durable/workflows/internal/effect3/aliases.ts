@@ -129,11 +129,11 @@ const aliasesIn = Effect.fnUntraced(function*(engine: Engine, node: Node, workfl
 
 /** An open execution whose payload does not fit holds the pass up, because a corrected release must find it. */
 const keyOf = Effect.fnUntraced(function*(engine: Engine, stored: Collections) {
-  const { state: { status, version }, target: { id } } = stored
+  const { state: { edition, status, version }, target: { id } } = stored
   const payload = yield* payloadOf(stored, 0)
   if (payload === undefined) return undefined
   return plainKeyOf(id, payload) ?? (yield* Effect.catch(
-    computedKeyOf(engine, id, { payload, version }),
+    computedKeyOf(engine, id, { edition, payload, version }),
     ({ detail, reason }) =>
       reason === "Misfit" && hasEnded(status)
         ? Effect.succeed(undefined)

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import { briefOf } from "../../../actors/internal/errors.js"
 import type { Engine } from "../Engine.js"
 import { workflowIn } from "../execution/data.js"
+import type { Start } from "../execution/declaration.js"
 import { isKeyOf, keyIn, oldIdOf } from "../execution/ids.js"
 import { decodePayload } from "../exits.js"
 
@@ -19,7 +20,7 @@ export const plainKeyOf = (actorId: string, payload: string): string | undefined
 export const computedKeyOf = (
   engine: Engine,
   actorId: string,
-  { payload, version }: { readonly payload: string; readonly version: number }
+  { edition, payload, version }: Pick<Start, "edition" | "payload" | "version">
 ): Effect.Effect<string | undefined, UnknownKey> => {
   const name = workflowIn(actorId)
   const found = engine.find(name, version) ?? engine.find(name, Math.max(...engine.versionsOf(name)))
@@ -28,7 +29,7 @@ export const computedKeyOf = (
       "Provide that layer at all hosts"
     return Effect.fail({ reason: "NoLayer", detail })
   }
-  return Effect.suspend(() => decodePayload(found.workflow, payload)).pipe(
+  return Effect.suspend(() => decodePayload(found.workflow, payload, edition)).pipe(
     Effect.provideContext(found.context),
     Effect.map((decoded) => found.workflow.idempotencyKey(decoded)),
     Effect.map((key) => isKeyOf(actorId, key) ? key : undefined),

@@ -1,8 +1,8 @@
 /**
- * Recognizes a value in the JSON of Effect 3 where its Schema is not at hand. Any part may then be of any type in `forms.ts`. So two
+ * Recognizes a value in the JSON of Effect 3 where its Schema is not at hand. Any part may then be of any type in `codec/effect3/forms.ts`. So two
  * values also count as the same if they differ only as those forms do, such as `[]` and `""`. Never use it to decode.
  */
-import { forms, isRecord } from "./forms.js"
+import { forms, isRecord } from "../../../../network/codec/effect3/forms.js"
 
 /** A search for an old form varies this many parts independently, and writes at most this much JSON. */
 const maxChoices = 8

@@ -22,6 +22,7 @@ import {
   hasEnded,
   keyPrefixOf,
   maxToldParents,
+  ofEffect3,
   sizeOf,
   type State,
   type Status
@@ -98,13 +99,13 @@ export class Step {
   }
 
   /** Returns the digest of the payload of one that has started. Only early signals precede that entry. */
-  payloadDigest(convert = (json: unknown) => json, position = 0): Effect.Effect<string> {
+  payloadDigest(convert = (json: unknown, _isOfEffect3: boolean) => json, position = 0): Effect.Effect<string> {
     const { mark } = this
     if (mark !== undefined) return Effect.succeed(mark.digest)
     return Effect.flatMap(this.self.collections.history.get(position), (found) => {
-      const { kind, value } = Option.getOrThrow(found)
+      const { kind, name, value } = Option.getOrThrow(found)
       if (kind !== "payload") return this.payloadDigest(convert, position + 1)
-      return Effect.succeed(digestOf(convert(JSON.parse(value))))
+      return Effect.succeed(digestOf(convert(JSON.parse(value), this.state.edition === 3 || name === ofEffect3)))
     })
   }
 

@@ -10,6 +10,9 @@ export const typeName = "WorkflowExecution"
 /** The major version of Effect, as new executions store it. */
 export const edition = 4
 
+/** The name of a `payload` entry that Effect 3 has sent, and that has started its execution only after the upgrade. */
+export const ofEffect3 = "Effect 3"
+
 /**
  * The execution id that an activity sees if it is a later use of its name, or was undone before a restart. Effect derives
  * `Activity.idempotencyKey` from that id, and from nothing else that an engine can change.
@@ -106,7 +109,7 @@ export const FailureKind = Schema.Literals(["error", "defect"])
 /**
  * | kind | name | number | value |
  * |---|---|---|---|
- * | `payload` | | the version of the rules under which the execution has started | the JSON of the payload |
+ * | `payload` | perhaps `ofEffect3` | the version of the rules under which the execution has started | the JSON of the payload |
  * | `begin` | the key of an activity that is about to begin | | which of the body's questions for that key it is |
  * | `cut` | the key of an activity that has begun, and will have no result | | |
  * | `activity` | the activity | its attempt | an exit |

@@ -48,7 +48,7 @@ export type Page = typeof Page.Type
 /** The actor of the other id of the key, if that has got the message first. */
 const via = Schema.optional(Text)
 
-/** `parent` is the id of an actor that gets the result. Stored starts and signals have an `edition`, which nothing reads. */
+/** `parent` is the id of an actor that gets the result. `edition` is the version of Effect that has encoded the payload. */
 export class Start extends Request("Start", {
   payload: { version: Int, edition: Int, payload: Text, parent: Schema.NullOr(Text), via },
   success: Summary

@@ -4,12 +4,12 @@ import * as Option from "effect/Option"
 import type * as Tracer from "effect/Tracer"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import * as Spans from "../../../../fibers/Spans.js"
+import { fromEffect3 } from "../../../../network/codec/effect3/json.js"
 import { countedSuffix } from "../../../actors/internal/jobs/callKeys.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { addDeadLetter } from "../../../actors/internal/step/deadLetters.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
-import { fromEffect3 } from "../effect3/json.js"
 import { reviewPointer } from "../effect3/routing.js"
 import { defectExit, describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
 import { digestOf, isSamePayload, otherPayloadOf } from "../payloads.js"
@@ -27,6 +27,7 @@ import {
   isItem,
   isSignal,
   keys,
+  ofEffect3,
   resumeMark,
   sizeOf,
   withChildren
@@ -69,11 +70,12 @@ const open = (step: Step, message: messages.Start, span: Tracer.AnySpan | undefi
   step.set({ run: Math.floor(circumstances.now) })
   noteKey(step, keyIn(self.id, payload))
   if (span !== undefined) step.set({ trace: Spans.toTrace(span) })
-  step.append(entryOf("payload", { value: payload }))
+  const isOld = message.edition === 3
+  step.append(entryOf("payload", { name: isOld ? ofEffect3 : "", value: payload }))
   step.startJob()
   const { bytes, job, length } = step.state
   const env = circumstances.mode.shortcut(circumstances.env)
-  if (job === 0 || length > 1 || bytes > maxBeginBytes || env === undefined) return
+  if (isOld || job === 0 || length > 1 || bytes > maxBeginBytes || env === undefined) return
   step.set({ incarnation: `${circumstances.now}/${env.unique()}${countedSuffix}` })
   offerFirstRun(step.state, payload)
 }
@@ -102,7 +104,8 @@ export const start = (step: Step, message: messages.Start): messages.Summary | E
 }
 
 /** Returns the digest of the first payload, if that of this start differs. */
-const otherPayload = Effect.fnUntraced(function*(step: Step, { payload, version }: messages.Start) {
+const otherPayload = Effect.fnUntraced(function*(step: Step, message: messages.Start) {
+  const { payload, version } = message
   const { circumstances: { engine }, state: { payloadHash, workflow } } = step
   if (payloadHash === hashed(payload)) return undefined
   const json: unknown = JSON.parse(payload)
@@ -113,8 +116,8 @@ const otherPayload = Effect.fnUntraced(function*(step: Step, { payload, version 
   const found = engine.find(workflow, version)
   if (found === undefined) return first
   const { payloadSchema } = found.workflow
-  const converted = yield* step.payloadDigest((stored) => fromEffect3(payloadSchema, stored))
-  const isSame = isSamePayload(payloadSchema, json, converted)
+  const convert = (one: unknown, isOld: boolean) => fromEffect3(payloadSchema, one, isOld ? "Effect 3" : "unknown")
+  const isSame = isSamePayload(payloadSchema, convert(json, message.edition === 3), yield* step.payloadDigest(convert))
   return (yield* Effect.provide(isSame, found.context)) ? undefined : first
 })
 

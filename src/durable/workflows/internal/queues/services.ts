@@ -11,9 +11,8 @@ import {
   PersistedQueueFactory,
   PersistedQueueStore
 } from "effect/persistence/PersistedQueue"
-import * as Schema from "effect/Schema"
-import * as SchemaGetter from "effect/SchemaGetter"
-import { decodeStored, jsonOf } from "../effectWorkflows.js"
+import type * as Schema from "effect/Schema"
+import { storedCodec } from "../../../../network/codec/effect3/decoding.js"
 import type { QueueStore } from "../stores.js"
 
 export type Services = PersistedQueueFactory | PersistedQueueStore
@@ -30,14 +29,7 @@ const itemSchemas = new WeakMap<object, Schema.Top>()
 
 /** Effect decodes the items itself, so it gets a Schema that also reads those of Effect 3. */
 const itemSchemaOf = <S extends object>(schema: S): S =>
-  itemSchemas.getOrInsertComputed(schema, () => {
-    const encode = Schema.encodeUnknownEffect(jsonOf(schema))
-    const issueOf = ({ issue }: Schema.SchemaError) => issue
-    return Schema.Any.pipe(Schema.decodeTo(Schema.Any, {
-      decode: SchemaGetter.transformEffect((json) => Effect.mapError(decodeStored(schema, json), issueOf)),
-      encode: SchemaGetter.transformEffect((item) => Effect.mapError(encode(item), issueOf))
-    }))
-  }) as never // it has the same values, and needs the same services
+  itemSchemas.getOrInsertComputed(schema, () => storedCodec(schema, () => "unknown")) as never // it has the same values, and needs the same services
 
 export const servicesOf = (own: QueueStore): Context.Context<Services> => {
   const store = PersistedQueueStore.of({

@@ -120,7 +120,8 @@ export class Body {
     const { registration: { body, workflow }, run, run: { history, setup: { instance } } } = this
     const misfit = (cause: Cause.Cause<unknown>) =>
       run.halt({ _tag: "Block", cause: `its payload does not fit the Schema of this release: ${briefOf(cause)}` })
-    const payload = Effect.catchCause(Effect.suspend(() => decodePayload(workflow, history.payload)), misfit)
+    const edition = run.setup.oldIds !== undefined || history.hasOldPayload ? 3 : 4
+    const payload = Effect.catchCause(Effect.suspend(() => decodePayload(workflow, history.payload, edition)), misfit)
     const main = Effect.flatMap(payload, (decoded) => {
       run.mainFiber = Fiber.getCurrent()
       const whole = body(decoded as object, instance.executionId) // its Schema is a struct

@@ -10,6 +10,7 @@ import {
   isItem,
   isSleep,
   keys,
+  ofEffect3,
   presentRules,
   signalSources,
   sizeOf,
@@ -62,6 +63,8 @@ export class History {
   /** The part of them that counts against the limits of the execution. */
   readonly own = { entries: 0, bytes: 0 }
   payload = ""
+  /** True if Effect 3 has sent the start, although the execution has begun on Effect 4. */
+  hasOldPayload = false
   /** False if the execution has started under the rules of an earlier release, by which it then finishes. */
   hasPresentRules = false
   /** The names that uses have got where a replay may not count them (`Uses.ts`), by their places. */
@@ -136,8 +139,7 @@ export class History {
     }
     switch (kind) {
       case "payload":
-        this.hasPresentRules = number === presentRules
-        return void (this.payload = value)
+        return this.addPayload(entry)
       case "use":
         this.uses.set(name, value)
         this.namesOfUses.add(value)
@@ -298,6 +300,12 @@ export class History {
 
   get cues(): ReadonlyArray<Cue> {
     return this.allCues.filter((cue) => this.isReplayed(cue))
+  }
+
+  private addPayload({ name, number, value }: Entry): void {
+    this.payload = value
+    this.hasPresentRules = number === presentRules
+    this.hasOldPayload = name === ofEffect3
   }
 
   /** The body waits for such an entry to be stored. That takes a turn, so that a replay lets it go on at the same point. */

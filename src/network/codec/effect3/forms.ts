@@ -36,7 +36,7 @@ const variants = (...pairs: ReadonlyArray<readonly [old: Variant, now: Variant]>
 
 const isByte = (json: unknown): boolean => typeof json === "number" && (json & 255) === json
 
-const bytes: Form = {
+export const bytes: Form = {
   toNew: (json) => Array.isArray(json) && json.every(isByte) ? Buffer.from(json).toString("base64") : json,
   toOld: (json) => {
     if (typeof json !== "string") return json
