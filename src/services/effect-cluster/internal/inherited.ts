@@ -2,12 +2,13 @@
  * Reads what Effect 3 has stored, with Synod 0.9.0 or earlier.
  *
  * Primary keys, shards and addresses are the same. A cause was a tree and is now a list, and `undefined` was left out and
- * is now `null`. These are converted on reading, so a stored text never changes.
+ * is now `null`. These are converted on reading, so a stored text never changes. `oldValues.ts` converts the values of the
+ * application inside them.
  *
  * The id of a workflow's execution is another digest of its idempotency key. An earlier execution keeps its id, and
  * messages for the new id are redirected to it. Effect does not tell the storage the key. So it is looked for among the
  * fields of the payload, and recognized by its digest. If it is not found the message is refused, because the execution
- * could run twice.
+ * could run twice. An execution that starts on Effect 4 also gets the signals for its earlier id.
  *
  * @internal
  */
@@ -15,14 +16,29 @@ import type { Encoded as Envelope, PartialRequestEncoded as RequestEnvelope } fr
 import type { Encoded as Reply } from "effect/cluster/Reply"
 import * as Effect from "effect/Effect"
 import { isObject } from "effect/Predicate"
+import * as Schema from "effect/Schema"
 import { createHash } from "node:crypto"
-import type { State } from "./tables.js"
+import { fromEffect3 } from "../../../network/codec/effect3/json.js"
+import { isEvicted } from "./eviction.js"
+import type { Request, State } from "./tables.js"
 import { hasEarlierWork, Tables } from "./tables.js"
 import { addressText, earlierParentField, isRun, isSignal, parentField, workflowOf } from "./workflows.js"
 
 /** Whether Effect 3 has stored a request. */
 export const isEarlier = ({ inherited, requests }: State, id: string): boolean =>
   (requests.get(id)?.at ?? Infinity) < (inherited?.at ?? Infinity)
+
+/** Marks the copy of a signal that Effect 3 has stored. */
+const copyHeader = "synod-effect-3"
+
+/** Whether the request with a primary key is one of Effect 3, or a copy of one. */
+export const hasEarlierJson = (state: State, key: string): boolean => {
+  const id = state.keys.get(key)
+  if (id === undefined) return false
+  const request = state.requests.get(id)!
+  if (isEarlier(state, id)) return true
+  return !isEvicted(request) && copyHeader in (JSON.parse(request.envelope) as RequestEnvelope).headers
+}
 
 /** The text is the JSON of an `Envelope` of either version. */
 export const readEnvelope = (text: string): Envelope => {
@@ -47,33 +63,14 @@ export const readReply = (body: string, address: string): Reply => {
 type Exit = Extract<Reply, { readonly _tag: "WithExit" }>["exit"]
 type Reasons = Extract<Exit, { readonly _tag: "Failure" }>["cause"]
 
-type Tree =
-  | { readonly _tag: "Empty" | "Interrupt" }
-  | { readonly _tag: "Fail"; readonly error?: unknown }
-  | { readonly _tag: "Die"; readonly defect?: unknown }
-  | { readonly _tag: "Sequential" | "Parallel"; readonly left: Tree; readonly right: Tree }
-
 const exitOf = (stored: unknown): Exit => {
   const exit = stored as Exit
   return exit._tag === "Success" ? { ...exit, value: exit.value ?? null } : { ...exit, cause: reasonsOf(exit.cause) }
 }
 
-const reasonsOf = (cause: unknown): Reasons => {
-  if (Array.isArray(cause)) return cause
-  const tree = cause as Tree
-  switch (tree._tag) {
-    case "Empty":
-      return []
-    case "Interrupt":
-      return [{ _tag: "Interrupt", fiberId: null }]
-    case "Fail":
-      return [{ _tag: "Fail", error: tree.error ?? null }]
-    case "Die":
-      return [{ _tag: "Die", defect: tree.defect ?? null }]
-    default:
-      return [...reasonsOf(tree.left), ...reasonsOf(tree.right)]
-  }
-}
+const AnyCause = Schema.Cause(Schema.Unknown, Schema.Unknown)
+
+const reasonsOf = (cause: unknown): Reasons => Array.isArray(cause) ? cause : fromEffect3(AnyCause, cause) as Reasons
 
 /** The result of a workflow or an activity, or the exit of a signal. */
 const resultOf = (value: unknown): unknown => {
@@ -102,12 +99,17 @@ export class UnknownKey extends Error {
   }
 }
 
-/** What the storage has of an execution under its earlier id. `signals` have arrived before its start. */
+/**
+ * What the storage has of an execution under its other id. `signals` have arrived at the earlier id of a new execution. `None` says
+ * that the address is no execution, or that Effect 3 has left no workflows.
+ */
 export type Earlier =
+  | { readonly _tag: "None" }
   | { readonly _tag: "Stored"; readonly address: Address }
   | { readonly _tag: "Evicted" }
   | { readonly _tag: "NotStarted"; readonly signals: ReadonlyArray<RequestEnvelope> }
 
+const none: Earlier = { _tag: "None" }
 const nothing: Earlier = { _tag: "NotStarted", signals: [] }
 
 interface Index {
@@ -118,7 +120,7 @@ interface Index {
 }
 
 export interface Executions<E> {
-  /** Finds the earlier execution to which a message belongs. */
+  /** Finds the execution to which a message belongs, if that has another id. */
   readonly find: (address: Address, envelope?: Envelope) => Effect.Effect<Earlier, E | UnknownKey>
 }
 
@@ -153,39 +155,66 @@ export const makeExecutions = <E>(
     return { addresses, unknown }
   }
 
-  const ofRun = (tables: Tables, run: RequestEnvelope): Earlier | UnknownKey => {
+  const earlierAddressOf = (run: RequestEnvelope): Pick<Address, "entityId" | "entityType"> | undefined => {
     const { entityId, entityType } = run.address
     const key = keysOf(run).find((one) => newId(entityType, one) === entityId)
-    if (key === undefined) return hasNoKey(run) ? nothing : new UnknownKey(entityType)
+    return key === undefined ? undefined : { entityType, entityId: earlierId(entityType, key) }
+  }
 
-    const address = { entityType, entityId: earlierId(entityType, key) }
-    if (tables.digests.has(addressText(address), workflowOf({ address })!)) return { _tag: "Evicted" }
-    const requests = Array.from(tables.addresses.get(addressText(address)) ?? [], ([id]) => tables.requests.get(id)!)
-    const signals = requests.filter(isSignal).map(({ envelope }) => readEnvelope(envelope) as RequestEnvelope)
+  const signalsAt = (state: State, address: string): Earlier => {
+    const signals: Array<RequestEnvelope> = []
+    for (const [id] of state.addresses.get(address) ?? []) {
+      const request = state.requests.get(id)!
+      if (!isSignal(request) || isEvicted(request)) continue
+      const signal = readEnvelope(request.envelope) as RequestEnvelope
+      signals.push(isEarlier(state, id) ? { ...signal, headers: { ...signal.headers, [copyHeader]: "" } } : signal)
+    }
     return { _tag: "NotStarted", signals }
   }
 
-  const lookUp = (state: State, address: Address, run: RequestEnvelope | undefined): Earlier | UnknownKey => {
+  const earlierIds = new WeakMap<Request, string | undefined>()
+
+  /** Finds the execution of Effect 4 that would have had this id. A digest cannot be reversed, so it looks at all executions. */
+  const successorOf = (state: State, { entityId, entityType }: Address): Address | undefined => {
+    const prefix = addressText({ entityType, entityId: "" })
+    for (const [, request] of state.requests) {
+      if (!request.address.startsWith(prefix) || !isRun(request) || isEvicted(request)) continue
+      const run = () => JSON.parse(request.envelope) as RequestEnvelope
+      if (earlierIds.getOrInsertComputed(request, () => earlierAddressOf(run())?.entityId) === entityId) {
+        return run().address
+      }
+    }
+    return undefined
+  }
+
+  const lookUp = (state: State, address: Address, request: RequestEnvelope | undefined): Earlier | UnknownKey => {
     index ??= indexOf(state)
-    if (index === "none") return nothing
+    if (index === "none") return none
     const tables = new Tables(state)
     const hasRun = (at: Address) => tables.byKey(workflowOf({ address: at })) !== undefined
-    if (hasRun(address)) return nothing
+    const run = request?.tag === "run" ? request : undefined
+    const ofRun = run && earlierAddressOf(run)
+    if (hasRun(address)) return ofRun === undefined ? nothing : signalsAt(state, addressText(ofRun))
+
     const earlier = index.addresses.get(addressText(address))
     if (earlier !== undefined && hasRun(earlier)) return { _tag: "Stored", address: earlier }
+    const successor = request?.tag === "deferred" ? successorOf(state, address) : undefined
+    if (successor !== undefined) return { _tag: "Stored", address: successor }
     if (index.unknown.has(address.entityType)) return new UnknownKey(address.entityType)
-    return run === undefined ? nothing : ofRun(tables, run)
+
+    if (ofRun === undefined) return run === undefined || hasNoKey(run) ? nothing : new UnknownKey(address.entityType)
+    if (tables.digests.has(addressText(ofRun), workflowOf({ address: ofRun })!)) return { _tag: "Evicted" }
+    return signalsAt(state, addressText(ofRun))
   }
 
   return {
     find: (address, envelope) =>
       Effect.suspend(() => {
-        if (index === "none" || workflowOf({ address }) === undefined) return Effect.succeed(nothing)
-        const run = envelope?._tag === "Request" && envelope.tag === "run" ? envelope : undefined
+        if (index === "none" || workflowOf({ address }) === undefined) return Effect.succeed(none)
         return Effect.flatMap(
           read((state) => state),
           (state): Effect.Effect<Earlier, UnknownKey> => {
-            const found = lookUp(state, address, run)
+            const found = lookUp(state, address, envelope?._tag === "Request" ? envelope : undefined)
             return found instanceof UnknownKey ? Effect.fail(found) : Effect.succeed(found)
           }
         )

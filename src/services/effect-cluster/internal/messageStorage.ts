@@ -35,9 +35,10 @@ import { messagesMachine } from "./codecs.js"
 import { remoteCallsOf, withoutFalseInterrupts, withRemoteCalls } from "./departure.js"
 import { isEvicted } from "./eviction.js"
 import type { Executions, KeyOf } from "./inherited.js"
-import { isEarlier, makeExecutions, readEnvelope, readReply, UnknownKey } from "./inherited.js"
+import { hasEarlierJson, isEarlier, makeExecutions, readEnvelope, readReply, UnknownKey } from "./inherited.js"
 import type { Command, CommandOf, Origin, Result, State, Waiting } from "./messages.js"
 import { deletionOf, waitingOf } from "./messages.js"
+import { adaptEngine, convertingReplies, withReplySchemas } from "./oldValues.js"
 import * as Proposals from "./proposals.js"
 import { MissingRequests, withRefusals } from "./replies.js"
 import { isStopping, isTemporary, whileRefused } from "./retry.js"
@@ -151,10 +152,11 @@ const commandOf = (
 const replyOf = (body: string | undefined, address: string): Option.Option<Reply> =>
   body === undefined ? Option.none() : Option.some(readReply(body, address))
 
-const readDelivery = ({ address, envelope, reply }: Waiting) => ({
-  envelope: readEnvelope(envelope),
-  lastSentReply: replyOf(reply, address)
-})
+/** Adds the id of a request of Effect 3 to `earlier`. */
+const readDelivery = (state: State, { address, envelope, id, reply }: Waiting, earlier: Set<string>) => {
+  if (isEarlier(state, id)) earlier.add(id)
+  return { envelope: readEnvelope(envelope), lastSentReply: replyOf(reply, address) }
+}
 
 const fail = (message: string): Effect.Effect<never, PersistenceError> =>
   new PersistenceError({ cause: new Error(message) })
@@ -250,7 +252,14 @@ export const make = (
     const now = yield* Durations.makeStopwatch
     const ids = yield* Generator
     const executions = makeExecutions((f) => replica.read(f), keyOf)
-    const plain = yield* makeEncoded(encodedOf(replica, proposals, executions, ids, now))
+    const read = <A>(f: (state: State) => A) => refail(replica.read(f))
+    /** The requests of Effect 3 that this node has delivered. */
+    const delivered = new Set<string>()
+    const encoded = encodedOf(replica, proposals, executions, ids, now, delivered)
+    const plain = withReplySchemas(
+      yield* makeEncoded(convertingReplies(encoded, (id) => read((state) => isEarlier(state, id))))
+    )
+    const adapt = adaptEngine((key) => read((state) => hasEarlierJson(state, key)))
     const storage: typeof plain = {
       ...plain,
       // the entity would restart forever, so the sender is refused
@@ -259,19 +268,15 @@ export const make = (
           ? noTransactions(`${message.envelope.tag} of ${message.envelope.address.entityType}`)
           : plain.saveRequest(message),
       requestIdForPrimaryKey: (key) =>
-        Effect.flatMap(
-          refail(executions.find(key.address)),
-          (earlier) =>
-            plain.requestIdForPrimaryKey(
-              earlier._tag === "Stored" ? { ...key, address: plainly(earlier.address) } : key
-            )
-        )
+        Effect.flatMap(refail(executions.find(key.address)), (earlier) => {
+          const found = plain.requestIdForPrimaryKey(
+            earlier._tag === "Stored" ? { ...key, address: plainly(earlier.address) } : key
+          )
+          return earlier._tag === "None" ? found : Effect.andThen(adapt, found)
+        })
     }
-    // in doubt a request stays
-    const isOfEffect3 = (id: Snowflake) =>
-      Effect.orElseSucceed(replica.read((state) => isEarlier(state, String(id))), () => true)
     return withoutFalseInterrupts(
-      withRemoteCalls(withRefusals(storage, ids, isOfEffect3), remoteCallsOf(consensus)),
+      withRemoteCalls(withRefusals(storage, ids, (id) => delivered.has(String(id))), remoteCallsOf(consensus)),
       now
     )
   })
@@ -331,12 +336,25 @@ const envelopeSaver = (
       deliverAt: null
     })
 
+  const copySignals = (signals: ReadonlyArray<RequestEnvelope>, { envelope }: Saving) =>
+    Effect.forEach(signals, (signal) => copySignal(signal, envelope.address))
+
+  /** A start and a signal for its earlier id may be saved at the same time. Each looks again afterward, so one finds the other. */
+  const catchUp = (saving: Saving) => {
+    const { envelope } = saving
+    if (envelope._tag !== "Request" || !["run", "deferred"].includes(envelope.tag)) return Effect.void
+    return Effect.flatMap(earlierOf(envelope), (found): Effect.Effect<unknown, PersistenceError> => {
+      if (found._tag === "Stored" && envelope.tag === "deferred") return copySignal(envelope, found.address)
+      return found._tag === "NotStarted" ? copySignals(found.signals, saving) : Effect.void
+    })
+  }
+
   return (saving) =>
     Effect.flatMap(earlierOf(saving.envelope), (earlier) => {
+      if (earlier._tag === "None") return save(saving)
       if (earlier._tag === "Stored") return save(readdressed(saving, earlier.address))
       if (earlier._tag === "Evicted") return savedOf(saving, earlier, maxBytes, missingRequests)
-      const copies = Effect.forEach(earlier.signals, (signal) => copySignal(signal, saving.envelope.address))
-      return Effect.andThen(copies, save(saving))
+      return copySignals(earlier.signals, saving).pipe(Effect.andThen(save(saving)), Effect.tap(catchUp(saving)))
     })
 }
 
@@ -345,7 +363,8 @@ const encodedOf = (
   proposals: Proposals.Proposals,
   executions: Executions<unknown>,
   ids: Generator["Service"],
-  now: () => number
+  now: () => number,
+  earlier: Set<string>
 ): Encoded => {
   const { maxBytes, propose, store } = proposals
   const deliveries = new Deliveries()
@@ -402,19 +421,15 @@ const encodedOf = (
       ),
     repliesForUnfiltered: (ids) => Effect.map(repliesOf(ids, () => true), ({ replies }) => replies),
     unprocessedMessages: (shards, time, selection = {}) =>
-      Effect.map(
-        read((state) => deliveries.take(state, shards, selection, time, now())),
-        (taken) => taken.map(readDelivery)
+      read((state) =>
+        deliveries.take(state, shards, selection, time, now()).map((one) => readDelivery(state, one, earlier))
       ),
     unprocessedMessagesById: (ids, time) =>
-      Effect.map(
-        read(({ requests }) =>
-          ids.flatMap((id) => {
-            const request = requests.get(String(id))
-            return request === undefined ? [] : waitingOf(String(id), request, time).slice(0, 1)
-          }).sort((a, b) => a.at - b.at)
-        ),
-        (waiting) => waiting.map(readDelivery)
+      read((state) =>
+        ids.flatMap((id) => {
+          const request = state.requests.get(String(id))
+          return request === undefined ? [] : waitingOf(String(id), request, time).slice(0, 1)
+        }).sort((a, b) => a.at - b.at).map((one) => readDelivery(state, one, earlier))
       ),
     resetRequests: (requests) => {
       const texts = new Set(requests.map(String))

@@ -20,6 +20,7 @@ import type * as Rpc from "effect/rpc/Rpc"
 import { defectsOf } from "../../../fibers/Causes.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { Unavailable } from "../../consensus/ReplicatedStateMachine.js"
+import { codecForEarlier } from "./oldValues.js"
 import { whileRefused } from "./retry.js"
 
 type Storage = MessageStorage["Service"]
@@ -28,7 +29,7 @@ type Storage = MessageStorage["Service"]
 export const withRefusals = (
   storage: Storage,
   ids: Generator["Service"],
-  isEarlier: (request: Snowflake) => Effect.Effect<boolean>
+  isEarlier: (request: Snowflake) => boolean
 ): Storage => {
   /** Messages for streams whose caller has got such a defect. The next read of the storage delivers them. */
   const endings: Array<IncomingEnvelope> = []
@@ -79,7 +80,7 @@ export const withRefusals = (
       if (malformed === undefined) return respond(reply)
       return Effect.gen(function*() {
         const isHandler = Option.isSome(yield* Effect.serviceOption(CurrentAddress))
-        if (isHandler || !(yield* isEarlier(requestId))) return yield* respond(reply)
+        if (isHandler || !isEarlier(requestId)) return yield* respond(reply)
         yield* ObservedLog.error(
           `ClusterStorage: ${envelope.tag} of ${address.entityType} was stored by Effect 3, and waits until its ` +
             `Schema can decode that JSON: ${malformed.cause}`
@@ -89,7 +90,7 @@ export const withRefusals = (
     return new IncomingRequest({
       envelope,
       lastSentReply,
-      codecFor,
+      codecFor: isEarlier(requestId) ? codecForEarlier(envelope.payload) : codecFor,
       respond: respondOrKeep
     })
   }
