@@ -1,10 +1,13 @@
 /**
- * Exports the counters of an actor system as Effect metrics. It reads them at intervals, so there is no cost per
- * message.
+ * Exports the figures of an actor system as Effect metrics, each with the tag `node`.
  *
- * The gauges are `synod_actors` (running actors) and `synod_actors_ready` (actors with messages that wait for their
- * turn; it grows under overload). The counters are `synod_actors_started_total`, `synod_actor_crashes_total` and
- * `synod_actor_dead_letters_total`. Each has the tag `node`. `ActorSystemService.tree` shows single mailboxes.
+ * - Of the system: `synod_actors` (running actors), `synod_actors_ready` (actors with messages that wait for their turn;
+ *   it grows under overload), `synod_actors_started_total`, `synod_actor_crashes_total` and
+ *   `synod_actor_dead_letters_total`.
+ * - With the name of a behaviour as the tag `type`: `synod_actor_messages_total`, `synod_actor_mailbox_messages`,
+ *   `synod_actor_longest_mailbox`, and the histogram `synod_actor_handling_seconds`, which has a sample of the messages.
+ *
+ * `ActorSystemService.tree` shows single mailboxes.
  *
  * @since 0.1.0
  */
@@ -13,26 +16,10 @@ import type { ConfigError } from "effect/Config"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Metric from "effect/Metric"
 import * as Schedule from "effect/Schedule"
-import * as Metrics from "../fibers/Metrics.js"
 import * as Microtask from "../fibers/Microtask.js"
-import { ActorSystem, type Stats } from "./ActorSystem.js"
-
-const alive = Metric.gauge("synod_actors", { description: "Actors that are running." })
-const ready = Metric.gauge("synod_actors_ready", { description: "Actors that have messages and wait for their turn." })
-
-const counters = {
-  spawned: Metric.counter("synod_actors_started_total", {
-    description: "Actors started.",
-    incremental: true
-  }),
-  crashes: Metric.counter("synod_actor_crashes_total", { description: "Crashes of actors.", incremental: true }),
-  deadLetters: Metric.counter("synod_actor_dead_letters_total", {
-    description: "Messages that were not handled.",
-    incremental: true
-  })
-}
+import { ActorSystem } from "./ActorSystem.js"
+import { measure } from "./internal/Reporter.js"
 
 /**
  * Updates the metrics when the layer is built and after each interval, until the layer closes. The default interval is
@@ -51,17 +38,7 @@ const counters = {
  */
 export const layer = (interval: Duration.Input = "10 seconds"): Layer.Layer<never, never, ActorSystem> =>
   Layer.effectDiscard(Effect.gen(function*() {
-    const { node, stats } = yield* ActorSystem
-    const { update } = Metrics.recorder({ node })
-    let before: Pick<Stats, keyof typeof counters> = { spawned: 0, crashes: 0, deadLetters: 0 }
-    const report = Effect.map(stats, (now) => {
-      update(alive, now.spawned - now.ended)
-      update(ready, now.ready)
-      for (const name of ["spawned", "crashes", "deadLetters"] as const) {
-        update(counters[name], now[name] - before[name])
-      }
-      before = now
-    })
+    const report = yield* measure(yield* ActorSystem)
     yield* report
     yield* Microtask.forkScoped(Effect.schedule(report, Schedule.spaced(interval)))
   }))

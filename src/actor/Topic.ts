@@ -13,7 +13,7 @@ import type { Tagged } from "./Actor.js"
 import type { ActorRef } from "./ActorRef.js"
 import { ActorSystem } from "./ActorSystem.js"
 import * as Relays from "./internal/Relays.js"
-import { RemoteRef } from "./internal/remote/RemoteRef.js"
+import * as Subscriptions from "./internal/Subscriptions.js"
 import { systemBehind } from "./internal/SystemImpl.js"
 
 /**
@@ -52,8 +52,8 @@ export const make = <const Classes extends ReadonlyArray<abstract new(...args: n
 ): Topic<InstanceType<Classes[number]>> => ({ id, messages })
 
 /**
- * Subscribes an actor until the Scope closes or the actor terminates. An actor that is subscribed several times receives
- * each message once.
+ * Subscribes an actor until the Scope closes, the actor terminates, or `unsubscribe` is called. An actor that is subscribed
+ * several times receives each message once.
  *
  * @example
  * ```ts
@@ -75,10 +75,36 @@ export const make = <const Classes extends ReadonlyArray<abstract new(...args: n
 export const subscribe = <M>(
   topic: Topic<M>,
   ref: ActorRef<NoInfer<M>>
-): Effect.Effect<void, never, ActorSystem | Scope.Scope> => {
-  const subscriber = ref instanceof RemoteRef ? ref.asSubscriber : ref
-  return Effect.flatMap(ActorSystem, (service) => Relays.subscribe(systemBehind(service), topic, subscriber))
-}
+): Effect.Effect<void, never, ActorSystem | Scope.Scope> =>
+  Effect.flatMap(ActorSystem, (service) => Subscriptions.subscribe(systemBehind(service), topic, ref))
+
+/**
+ * Ends all subscriptions that this node has made for an actor to a topic, in whichever Scope. The actor still handles the
+ * messages that were published before. Without a subscription it does nothing.
+ *
+ * @example
+ * ```ts
+ * import { Schema } from "effect"
+ * import { Actor, Topic } from "synod"
+ *
+ * class Said extends Actor.Message("Said", { text: Schema.String }) {}
+ * class Enter extends Actor.Message("Enter", { room: Schema.String }) {}
+ *
+ * export const Guest = Actor.make("Guest", { messages: [Said, Enter], initial: () => "lobby" }).on((self) => ({
+ *   Said: (room) => room,
+ *   *Enter(before, { room }) {
+ *     yield* Topic.unsubscribe(Topic.make(before, [Said]), self.ref)
+ *     yield* Topic.subscribe(Topic.make(room, [Said]), self.ref)
+ *     return room
+ *   }
+ * }))
+ * ```
+ *
+ * @since 0.10.0
+ * @category running
+ */
+export const unsubscribe = <M>(topic: Topic<M>, ref: ActorRef<NoInfer<M>>): Effect.Effect<void, never, ActorSystem> =>
+  Effect.flatMap(ActorSystem, (service) => Subscriptions.unsubscribe(systemBehind(service), topic.id, ref))
 
 /**
  * Tells a message to all subscribers. Like `tell`, it waits while the mailbox of a subscriber is full and has the policy

@@ -25,6 +25,7 @@ import type { SpawnError } from "../actor/ActorError.js"
 import { unsafeTell } from "../actor/ActorRef.js"
 import { ActorSystem } from "../actor/ActorSystem.js"
 import type { Terminated } from "../actor/DeathWatch.js"
+import { asInternal } from "../actor/internal/behavior.js"
 import * as Mailbox from "../actor/Mailbox.js"
 import * as Supervision from "../actor/Supervision.js"
 import type { NodeId } from "../core/NodeId.js"
@@ -187,7 +188,7 @@ export const make = <P extends Vocabulary>(
     )
     yield* Effect.addFinalizer(() => lifetimes.awaitClosed)
     const ref = yield* Effect.acquireRelease(
-      system.spawn(behavior(shared, lifetimes, seed), {
+      system.spawn(asInternal(behavior(shared, lifetimes, seed)), {
         name: `${options.protocol.name.replaceAll("/", "%2F")}:${encodeURIComponent(options.channel ?? "main")}:${
           encodeURIComponent(options.node)
         }`,

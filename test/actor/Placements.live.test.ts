@@ -357,6 +357,17 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
     for (const n of range(1_100)) yield* Topic.publish(topic, new S.Add({ n }))
     for (const ref of refs) yield* eventually(Effect.orElseSucceed(list(ref), () => []), range(1_100))
   },
+  *"law 67: an actor that has unsubscribed receives nothing more, until it subscribes again"({ spawn }) {
+    const ref = yield* spawn()
+    const topic = Topic.make(ref.address.path, [S.Add])
+    yield* ask(ref, new S.Subscribe({ topic: topic.id }))
+    yield* Topic.publish(topic, new S.Add({ n: 1 }))
+    yield* ask(ref, new S.Unsubscribe({ topic: topic.id }))
+    yield* Topic.publish(topic, new S.Add({ n: 2 }))
+    yield* ask(ref, new S.Subscribe({ topic: topic.id }))
+    yield* Topic.publish(topic, new S.Add({ n: 3 }))
+    yield* eventually(list(ref), [1, 3])
+  },
   *"law 69: the messages of one sender keep their order, whether they are told, published or routed"({ spawn }) {
     const pool = yield* spawn({ pool: 1, capacity: 2 })
     const ref: Ref = yield* ask(pool, new S.Who())

@@ -1,10 +1,12 @@
-/** A topic with a subscriber on a node that stops answering. */
+/** A topic or a broadcast with a receiver on a node that stops answering. */
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import { ActorSystem } from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
+import * as Receptionist from "synod/actor/Receptionist"
+import * as Router from "synod/actor/Router"
 import * as Topic from "synod/actor/Topic"
 import * as NodeId from "synod/core/NodeId"
 import type * as Network from "synod/network/Network"
@@ -47,7 +49,7 @@ const cluster = Effect.gen(function*() {
     link.state = "up"
     for (const send of held.splice(0)) send()
   }
-  return { publisher, far, heardNear, link, publish, resume }
+  return { publisher, near, far, heardNear, link, publish, resume }
 })
 
 describe("a node that stops answering", () => {
@@ -113,3 +115,41 @@ it.effect("a publisher waits for a full mailbox while its node answers, and no l
     yield* during(500)
     expect(heardNear).toEqual(numbers(1_000))
   }))
+
+describe("law 64: a broadcast", () => {
+  /** Returns what the routees at `b` and `c` have heard, and a function that sends to both. */
+  const broadcasting = Effect.gen(function*() {
+    const { far, link, near, publisher, resume } = yield* cluster
+    const key = Receptionist.key("diaries", diary([]))
+    const heard = { near: [] as Array<string>, far: [] as Array<string> }
+    yield* on(near)(Receptionist.register(key, yield* near.spawn(diary(heard.near))))
+    yield* on(far)(Receptionist.register(key, yield* far.spawn(diary(heard.far))))
+    const router = yield* on(publisher)(Router.group(key, { strategy: "broadcast" }))
+    yield* during(1_000)
+    const send = (count: number) =>
+      Effect.forkChild(Effect.forEach(numbers(count), (text) => ActorRef.tell(router, new Note({ text }))))
+    return { heard, link, publisher, resume, send }
+  })
+
+  it.effect("waits for a silent node no longer than a topic, and loses nothing in a short pause", () =>
+    Effect.gen(function*() {
+      const { heard, link, resume, send } = yield* broadcasting
+      link.state = "stalled"
+      yield* send(1_000)
+      yield* during(400)
+      expect(heard.near).toEqual(numbers(1_000))
+      resume()
+      yield* during(500)
+      expect(heard.far).toEqual(numbers(1_000))
+    }))
+
+  it.effect("does not wait for an unreachable node, and reports what that node misses", () =>
+    Effect.gen(function*() {
+      const { heard, link, publisher, send } = yield* broadcasting
+      link.state = "broken"
+      yield* send(100)
+      yield* pass(0)
+      expect(heard.near).toEqual(numbers(100))
+      expect(yield* publisher.stats).toMatchObject({ deadLetters: 100 })
+    }))
+})

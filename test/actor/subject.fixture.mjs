@@ -47,6 +47,7 @@ export const Endless = request("Endless", Schema.Void)
 export const Via = request("Via", ref, { route: Schema.Array(ref), hop: Schema.optional(Schema.Literals(["never", "crash"])) }, Refused)
 export const Call = request("Call", Schema.String, { ref })
 export const Subscribe = request("Subscribe", Schema.Void, { topic: Schema.String })
+export const Unsubscribe = request("Unsubscribe", Schema.Void, { topic: Schema.String })
 export const Register = request("Register", Schema.Void, { key: Schema.String })
 export const Produced = request("Produced", Schema.Int)
 export const Numbers = Actor.StreamRequest("Numbers", {
@@ -63,7 +64,7 @@ const Private = Actor.Message("Private", { text: Schema.String })
 
 const told = [Add, Boom, Halt, Block, Open, Toggle, Watch, Unwatch, Arm, Result]
 const asked = [List, Refs, Who, Refuse, Break, Later, Stashed, Endless, Via, Call, Subscribe, Register, Produced]
-export const messages = [...told, ...asked, Follow, Numbers, Blobs]
+export const messages = [...told, ...asked, Unsubscribe, Follow, Numbers, Blobs]
 
 export const subject = (test) => {
   const say = (text) => ActorRef.tell(test, new Event({ text }))
@@ -116,6 +117,7 @@ export const subject = (test) => {
       Call: (state, { ref }) =>
         Effect.map(Effect.orDie(ActorRef.ask(ref, new Who())), () => Actor.reply("answered", state)),
       Subscribe: (state, { topic }) => after(state, Topic.subscribe(Topic.make(topic, [Add]), self.ref)),
+      Unsubscribe: (state, { topic }) => after(state, Topic.unsubscribe(Topic.make(topic, [Add]), self.ref)),
       Register: (state, { key }) => after(state, Receptionist.register({ id: key, messages }, self.ref)),
       Produced: (state) => Actor.reply(state.produced, state),
       Numbers: (state, { fails, to }) => {

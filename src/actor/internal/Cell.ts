@@ -222,6 +222,8 @@ export class Extras {
   isRoutedByHash = false
   /** In an actor on a thread, registers or subscribes its proxy in its place. */
   enlist: ((list: List) => Effect.Effect<void, never, Scope.Scope>) | undefined = undefined
+  /** In an actor on a thread, ends all subscriptions of its proxy to a topic. */
+  unsubscribe: ((topic: string) => Effect.Effect<void>) | undefined = undefined
   /** In an actor on a thread, hears of each request that it forwards. */
   onForward: ((ask: Ask) => void) | undefined = undefined
   /** In an actor on a thread, calls a function when the messages that wait at its proxy have been handled. */

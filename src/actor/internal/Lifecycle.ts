@@ -19,7 +19,7 @@ import * as Durations from "../../time/Durations.js"
 import * as Standstill from "../../time/Standstill.js"
 import { SpawnError } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
-import { startFiber, supervise } from "./actorFiber.js"
+import { named, startFiber, supervise } from "./actorFiber.js"
 import type { Cell } from "./Cell.js"
 import type { Children } from "./Children.js"
 import { type AnyExit, type AnyFiber, closeEmpty, ended, fork, interrupt, type References } from "./fiber.js"
@@ -292,7 +292,7 @@ export const inTime = (
 const ofCell = (cell: Cell, part: string, effect: Effect.Effect<void>): Effect.Effect<void> => {
   const what = `${part} of ${cell.path}`
   const logged = Effect.catchCause(effect, (cause) => ObservedLog.warning(`${what} failed`, cause))
-  return inTime(cell.inherited, what, cell.options.shutdownMillis, logged)
+  return inTime(named(cell.inherited, cell), what, cell.options.shutdownMillis, logged)
 }
 
 /** Terminates an actor. It has no effect on a terminated actor. */

@@ -9,11 +9,11 @@ import type { Cell } from "./Cell.js"
 import { stop } from "./Lifecycle.js"
 import { RemoteRef } from "./remote/RemoteRef.js"
 import { topicPrefix } from "./remote/topicPrefix.js"
-import { offerToAll, openRoute } from "./Route.js"
+import { offerToAll, openRoute, subscriberOf } from "./Route.js"
 import type { SystemImpl } from "./SystemImpl.js"
 import type { ActorRef, Definition, Tagged } from "./types.js"
 
-interface Topic {
+export interface Topic {
   readonly id: string
   readonly messages: Definition["messages"]
 }
@@ -38,13 +38,14 @@ class Relay {
       else this.remove(cell)
     }
     return () => {
-      if (--entry.count > 0 || this.subscribers.get(cell) !== entry) return
-      cell.watchers?.delete(entry.watcher)
-      this.remove(cell)
+      if (--entry.count === 0 && this.subscribers.get(cell) === entry) this.remove(cell)
     }
   }
 
-  private remove(cell: Cell): void {
+  remove(cell: Cell): void {
+    const entry = this.subscribers.get(cell)
+    if (entry === undefined) return
+    cell.watchers?.delete(entry.watcher)
     this.subscribers.delete(cell)
     this.list = undefined
     if (this.subscribers.size === 0) this.onEmpty()
@@ -58,7 +59,7 @@ export const subscribe = (
   { id, messages }: Topic,
   ref: ActorRef<never>
 ): Effect.Effect<void, never, Scope.Scope> => {
-  const subscriber = ref as Cell // the cell is the ref (see ActorRef.ts)
+  const subscriber = subscriberOf(ref as Cell) // the cell is the ref (see ActorRef.ts)
   if (subscriber.extras?.enlist !== undefined) return subscriber.extras.enlist({ kind: "topic", id })
   const relays = relaysBySystem.get(system) ?? new Map<string, Relay>()
   relaysBySystem.set(system, relays)
@@ -86,6 +87,10 @@ export const subscribe = (
   })
   return Effect.asVoid(Effect.acquireRelease(add, (remove) => Effect.map(system.pace.inLoop, remove)))
 }
+
+/** Ends the deliveries to an actor, although the Scopes of its subscriptions are open. */
+export const remove = (system: SystemImpl, topic: string, ref: ActorRef<never>): void =>
+  relaysBySystem.get(system)?.get(topic)?.remove(subscriberOf(ref as Cell)) // the cell is the ref
 
 /** Returns an Effect if the publisher has to wait. Subscribers of this node do not depend on the relay. */
 export const publish = (system: SystemImpl, topic: string, message: Tagged): Effect.Effect<void> | undefined => {

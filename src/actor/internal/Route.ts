@@ -197,14 +197,30 @@ const toOne = (router: Cell, choose: Choose): Entrance => {
 }
 
 /** Sends a message to each actor. Returns an Effect if the sender has to wait. */
-export const offerToAll = (all: ReadonlyArray<Cell>, message: Tagged): Effect.Effect<void> | undefined => {
-  const waits = all.flatMap((routee) => routee.offer(message) ?? [])
+export const offerToAll = (
+  all: ReadonlyArray<Cell>,
+  message: Tagged,
+  offer = (routee: Cell, message: Tagged) => routee.offer(message)
+): Effect.Effect<void> | undefined => {
+  const waits = all.flatMap((routee) => offer(routee, message) ?? [])
   // concurrently, so that a full routee does not delay the message to the others
   return waits.length === 0 ? undefined : Effect.all(waits, { concurrency: "unbounded", discard: true })
 }
 
+/** Returns the ref by which topics and broadcasts send to an actor. It does not wait for a node that has stopped answering. */
+export const subscriberOf = (cell: Cell): Cell => (cell as { readonly asSubscriber?: Cell }).asSubscriber ?? cell
+
+/** Like `offer`, but where that would wait for an unreachable node, the message leaves as with `unsafeTell`. */
+const offerIfReachable = (routee: Cell, message: Tagged): Effect.Effect<void> | undefined => {
+  const wait = routee.offer(message)
+  if (wait === undefined || !(routee instanceof RemoteRef) || routee.isReachable) return wait
+  routee.tell(message)
+  return undefined
+}
+
 const toAll = (router: Cell, routees: Routees): Entrance => {
-  const present = () => isThere(router) ? routees().filter((routee) => routee !== router && isThere(routee)) : []
+  const present = () =>
+    isThere(router) ? routees().filter((routee) => routee !== router && isThere(routee)).map(subscriberOf) : []
   return {
     route: present,
     tell: (message) => {
@@ -215,7 +231,7 @@ const toAll = (router: Cell, routees: Routees): Entrance => {
     offer: (message) => {
       const all = present()
       if (all.length === 0) refuse(router, message)
-      return offerToAll(all, message)
+      return offerToAll(all, message, offerIfReachable)
     },
     // the types exclude requests; if one is asked anyway, the first routee answers
     ask: toOne(router, () => present()[0]).ask

@@ -33,6 +33,7 @@ import { shared, Table } from "./Handlers.js"
 import { abandon, grant, inTime, stopAll, stopAndWait } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
 import { lapse, unstashAll } from "./MailboxSlowPath.js"
+import type { Meters } from "./Meters.js"
 import { Pace } from "./Pace.js"
 import { printAsAddress, textOf } from "./remote/addressCodec.js"
 import { KnownRefs } from "./remote/KnownRefs.js"
@@ -117,6 +118,10 @@ export const systemBehind = ({ node, refAt }: ActorSystemService): SystemImpl =>
 
 export class SystemImpl implements RemoteSystem {
   readonly roots = new Children<Cell>()
+  /** All lists of actors without a parent. */
+  readonly forests = new Set<Children<Cell>>([this.roots])
+  /** Set while the handlers are measured. */
+  meters: Meters | undefined = undefined
   readonly now: () => number
   readonly dispatch: DispatchLoop
   readonly pace: Pace
@@ -197,7 +202,7 @@ export class SystemImpl implements RemoteSystem {
     try {
       unstashAll(cell) // the previous instance stashed these messages for a state that no longer exists
       cell.self = new SelfImpl(cell)
-      cell.table = this.tableOf(cell)
+      cell.table = this.meters === undefined ? this.tableOf(cell) : this.meters.wrap(cell, this.tableOf(cell))
       const state = cell.definition.initial(cell.self as never)
       if (!Effect.isEffect(state)) {
         cell.state = state

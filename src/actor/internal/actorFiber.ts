@@ -2,18 +2,19 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type * as Scope from "effect/Scope"
+import { CurrentLogAnnotations } from "effect/References"
+import * as Scope from "effect/Scope"
 import * as AsyncContext from "../../fibers/AsyncContext.js"
 import type { Cell } from "./Cell.js"
 import { mayResume } from "./directives.js"
 import { type Ask, isAsked } from "./Envelope.js"
 import {
-  addServices,
   type AnyFiber,
   type Asker,
   fork,
   interruptAll,
   makeFiber,
+  type References,
   runNow,
   runSoon,
   serviceOf,
@@ -114,8 +115,8 @@ export const supervise = (cell: Cell, effect: Effect.Effect<void>, onEnd: () => 
 }
 
 /**
- * Adds the Scope and the actor to the context of the fiber, and runs `effect`. Needed once for each fiber, before its
- * first effect.
+ * Adds the Scope, the actor and its name to the context of the fiber, and runs `effect`. Needed once for each fiber,
+ * before its first effect. An actor without Effects cannot log, and so never pays for its name.
  */
 export const withActor = (
   cell: Cell,
@@ -123,9 +124,17 @@ export const withActor = (
   effect: Effect.Effect<unknown, unknown, unknown>
 ): Effect.Effect<unknown, unknown, unknown> =>
   withFiber((fiber) => {
-    addServices(fiber, scope, CurrentActor, cell)
+    fiber.setContext(Context.add(Context.add(named(fiber.context, cell), Scope.Scope, scope), CurrentActor, cell))
     return effect
   })
+
+/** Sets the log annotation `actor`. An internal actor, such as the source of a stream, logs in the name of its parent. */
+export const named = (context: References, cell: Cell): References => {
+  if (cell.definition.isInternal === true) return cell.parent === undefined ? context : named(context, cell.parent)
+  // on a thread, the address is that of the proxy
+  const annotations = { ...Context.get(context, CurrentLogAnnotations), actor: cell.address.path }
+  return Context.add(context, CurrentLogAnnotations, annotations)
+}
 
 /** Returns the ask whose handler runs in this fiber. */
 export const askOf = (fiber: AnyFiber): Ask | undefined => {

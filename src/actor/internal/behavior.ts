@@ -6,6 +6,7 @@ export const behaviorOf = (name: string, parts: Partial<Definition>): Behavior<n
   messages: [],
   definition: {
     name,
+    isInternal: true,
     messages: [],
     initial: () => 0,
     handlers: {},
@@ -13,6 +14,12 @@ export const behaviorOf = (name: string, parts: Partial<Definition>): Behavior<n
     afterBatch: undefined,
     ...parts
   }
+})
+
+/** Marks a behaviour as one that a service of Synod runs for itself. */
+export const asInternal = <M, E, R>(behavior: Behavior<M, E, R>): Behavior<M, E, R> => ({
+  ...behavior,
+  definition: { ...behavior.definition, isInternal: true }
 })
 
 /** The behaviours of actors with a thread of their own. */

@@ -55,10 +55,6 @@ export const runSoon = (fiber: AnyFiber, effect: Program): void => {
 /** Runs a task without a fiber, through the scheduler. */
 export const soon = (task: () => void): void => microtasks.scheduleTask(task, 0)
 
-/** Adds a Scope and one other service to the context of the running fiber, for the rest of its lifetime. */
-export const addServices = <I, S>(fiber: AnyFiber, scope: Scope.Scope, key: Context.Key<I, S>, service: S): void =>
-  fiber.setContext(Context.add(Context.add(fiber.context, Scope.Scope, scope), key, service))
-
 export const serviceOf = <I, S>(fiber: AnyFiber, key: Context.Key<I, S>): S | undefined =>
   Context.getOrUndefined(fiber.context, key)
 

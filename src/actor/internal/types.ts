@@ -45,6 +45,8 @@ export interface Behavior<in M, out E, out R> {
  */
 export interface Definition {
   readonly name?: string
+  /** Whether Synod runs the actor for itself. Log lines and metrics do not name such an actor. */
+  readonly isInternal?: boolean
   readonly messages: ReadonlyArray<AnyClass>
   readonly initial: (self: Self<never>) => unknown
   readonly handlers: object | ((self: Self<never>) => object)

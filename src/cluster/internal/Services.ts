@@ -150,6 +150,8 @@ export class Services {
   /** Why the state machines refuse a server of PostgreSQL. Durable actors then refuse it too. */
   serverProblem: ((server: Timeline) => string | undefined) | undefined = undefined
 
+  /** Updates the metrics of the actors in memory. Only a `ClusterNode` sets it. */
+  reportActors: Effect.Effect<void> | undefined = undefined
   /** Backs up all services. Only a `ClusterNode` sets it. */
   backUp: BackupRegistry["stream"] | undefined = undefined
   /** Has the time of the last backup if the node runs no durable actors. Only a `ClusterNode` sets it. */

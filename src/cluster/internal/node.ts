@@ -6,6 +6,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as ActorSystem from "../../actor/ActorSystem.js"
 import { configure } from "../../actor/internal/remote/Remote.js"
+import { measureOnDemand } from "../../actor/internal/Reporter.js"
 import * as NodeId from "../../core/NodeId.js"
 import * as Requests from "../../fibers/Requests.js"
 import * as Codec from "../../network/Codec.js"
@@ -134,6 +135,7 @@ const start = (
       })
     )
     node.services.consult({ findings, hasActors: () => Effect.runSync(actors.stats).spawned > 0 })
+    node.services.reportActors = yield* measureOnDemand(actors)
     yield* membership.follow((members) => Effect.sync(() => configure(actors, members)))
     const backups = yield* Backups.make(node, membership, stored)
     node.services.backUp = backups.stream

@@ -74,9 +74,9 @@ export class RemoteRef implements LikeCell, Equal.Equal {
 
   constructor(readonly system: RemoteSystem, readonly address: Address, readonly isSubscriber = false) {}
 
-  /** The ref by which topics send to this actor. */
+  /** The ref by which topics and broadcasts send to this actor. */
   get asSubscriber(): RemoteRef {
-    return this.subscriber ??= new RemoteRef(this.system, this.address, true)
+    return this.isSubscriber ? this : this.subscriber ??= new RemoteRef(this.system, this.address, true)
   }
 
   get [TypeId](): (message: never) => void {

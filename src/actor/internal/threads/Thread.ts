@@ -12,13 +12,13 @@ import { sleep } from "../../../time/Durations.js"
 import type { Cell, List } from "../Cell.js"
 import { Note } from "../Envelope.js"
 import { fork } from "../fiber.js"
-import { subscribe } from "../Relays.js"
 import { reading } from "../remote/addressCodec.js"
 import { classOf, read, type Written } from "../remote/messageCodec.js"
 import type { Peer } from "../remote/Peer.js"
 import { connect, type Remote } from "../remote/Remote.js"
 import { prefixOf, threadToward } from "../remote/threadNames.js"
 import { GATED } from "../Status.js"
+import { subscribe, unsubscribe } from "../Subscriptions.js"
 import { type SystemImpl, systemOf } from "../SystemImpl.js"
 import { type Assignment, type Close, type Command, link, ownAssignment, type Report } from "./control.js"
 import { builtIn, errorClassesOf, errorOf } from "./faults.js"
@@ -158,6 +158,10 @@ export class Thread {
         return void fork(this.proxy.inherited, this.enlist(report.number, report.list))
       case "Delist":
         return this.delist(report.number)
+      case "Unsubscribe": {
+        const done = () => this.send({ _tag: "Done", number: report.number, changes: 0 })
+        return void fork(this.proxy.inherited, Effect.map(unsubscribe(system, report.topic, this.proxy), done))
+      }
       case "Mark":
         return this.mark(report.number)
       case "Unhandled":

@@ -10,7 +10,7 @@
  *       <- Changed                          the actor crashed or stopped: send a Confirm
  *       <- DeadLetter
  *       <- Crowded                          the stash has exceeded the capacity of the mailbox
- *       <- Enlist | Delist                  the actor registers or subscribes `self.ref`, which is the proxy
+ *       <- Enlist | Delist | Unsubscribe    the actor registers or subscribes `self.ref`, which is the proxy
  *       -> Done
  *       <- Mark                             a watch has fired, and must not overtake the mailbox of the proxy
  *       -> Done                             the messages before the mark have been handled
@@ -67,6 +67,7 @@ export type Report =
   | { readonly _tag: "Forwarding" | "Crowded" }
   | { readonly _tag: "Unhandled"; readonly message: Written }
   | { readonly _tag: "Enlist"; readonly number: number; readonly list: List }
+  | { readonly _tag: "Unsubscribe"; readonly number: number; readonly topic: string }
   | { readonly _tag: "Delist" | "Mark"; readonly number: number }
   | { readonly _tag: "DeadLetter"; readonly to: Address; readonly tag: string; readonly reason: DeadLetterReason }
 

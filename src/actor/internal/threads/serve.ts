@@ -108,6 +108,7 @@ const serve = (parent: MessagePort, assignment: Assignment, behavior: Served) =>
       address = cell.address
       Object.defineProperty(cell, "address", { value: proxy })
       cell.more.enlist = commands.enlist
+      cell.more.unsubscribe = commands.unsubscribe
       cell.more.afterProxy = commands.mark
       cell.more.onForward = forwards.add
       actor.gate = new Gate(cell, tally, () => actor.close?.why === "restart")
@@ -165,6 +166,12 @@ class Commands {
     this.waiting.set(++this.numbers, run)
     reportTo(this.parent)({ _tag: "Mark", number: this.numbers })
   }
+
+  readonly unsubscribe = (topic: string): Effect.Effect<void> =>
+    Microtask.callback<void>((resume) => {
+      this.waiting.set(++this.numbers, () => resume(Effect.void))
+      reportTo(this.parent)({ _tag: "Unsubscribe", number: this.numbers, topic })
+    })
 
   /** Returns when the proxy is in the list. It stays there until the Scope closes. */
   readonly enlist = (list: List): Effect.Effect<void, never, Scope.Scope> =>

@@ -166,6 +166,7 @@ const scrape = (
       for (const family of status === undefined ? [] : Prometheus.statusFamilies(yield* status)) add(family, labels)
     }
     const ofServices = yield* Effect.forEach(admins, ({ metrics }) => metrics)
+    if (services.reportActors !== undefined) yield* services.reportActors
     const ofNetwork = Prometheus.networkFamilies(yield* network.stats)
     return Prometheus.render(Prometheus.withProcess([...ofServices.flat(), ...families.values(), ...ofNetwork]))
   })

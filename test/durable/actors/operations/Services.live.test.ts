@@ -74,6 +74,7 @@ describe("a node without durable actors", () => {
     expect(status).toBe(1)
     expect(stdout).toMatch(/\n +key-value +ready +a +replicated +-\n +total +halted +none .*its disk is gone/)
     expect(seriesOf((await a.send("/metrics")).body)).toMatchObject({
+      "synod_actors node=\"a\"": 0,
       "synod_node_ready node=\"a\"": 0,
       "synod_service_ready node=\"a\" service=\"key-value\"": 1,
       "synod_service_ready node=\"a\" service=\"total\"": 0
