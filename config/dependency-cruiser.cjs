@@ -15,7 +15,7 @@ const replicated = [...driven, "services/consensus"]
 const services = ["key-value", "commit", "lock", "detector", "algorithms", "effect-cluster"]
   .map((name) => `services/${name}`)
 const served = [...replicated, ...services]
-const clustered = [...served, "cluster"]
+const clustered = [...served, "cluster", "virtual"]
 const durable = [...clustered, "durable/actors", "durable/tasks", "durable/workflows", "durable/inbox"]
 const told = [...durable, ...searched, "lab/explorer", "lab/story"]
 const tested = ["lab/testing", "lab/benchmark", "lab/workloads"]
@@ -35,6 +35,7 @@ const rooms = {
   "services/consensus": driven,
   ...Object.fromEntries(services.map((room) => [room, replicated])),
   cluster: served,
+  virtual: driven,
   "durable/actors": clustered,
   "durable/tasks": [...clustered, "durable/actors"],
   "durable/workflows": [...clustered, "durable/actors"],
@@ -156,7 +157,8 @@ const shared = {
     "services/consensus/ReplicatedStateMachine",
     "durable/",
     "lab/applications/",
-    "lab/testing/DurableActorTest"
+    "lab/testing/DurableActorTest",
+    "virtual/"
   ],
   "actor/internal/untestedEffect": [""],
   "actor/internal/(?!untestedEffect)": [
@@ -165,6 +167,7 @@ const shared = {
     "services/(effect-cluster|detector|lock)/internal/",
     "services/(internal/heldLocks|consensus/internal/replica/interface)",
     "cluster/internal/node",
+    "virtual/",
     "durable/"
   ],
   "network/internal/(channels/|config|tls|version)": ["actor/", "node/", "services/", "durable/", "lab/testing/"],
@@ -205,7 +208,8 @@ const shared = {
   ],
   "services/consensus/internal/timelines/": ["cluster/", "durable/actors/internal/hosts/"],
   "services/effect-cluster/internal/(entityActor|occupancy)": ["durable/actors/ActorEntity"],
-  "services/internal/": ["services/", "cluster/", "durable/"],
+  "services/internal/": ["services/", "cluster/", "virtual/", "durable/"],
+  "virtual/internal/(start|types)": ["durable/actors/"],
   "services/consensus/internal/shared-log/(name|postgres/errors|postgres/service)": [
     "cluster/internal/(postgres|backup/)"
   ],

@@ -35,6 +35,8 @@ export * as Self from "./actor/Self.js"
 export * as Supervision from "./actor/Supervision.js"
 /** @since 0.3.0 */
 export * as Topic from "./actor/Topic.js"
+/** @since 0.10.0 */
+export * as VirtualActor from "./virtual/VirtualActor.js"
 /** @since 0.6.0 */
 export * as ClusterNode from "./cluster/ClusterNode.js"
 /** @since 0.1.0 */

@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { afterAll, beforeAll, expect, it } from "vitest"
 import * as Postgres from "../../benchmarks/suites/commit/postgres.js"
 import type { Overview } from "../../src/cluster/contract/actors/data.js"
-import { hash } from "../../src/protocols/durable-actors/Placement.js"
+import { hash } from "../../src/protocols/placement/Placement.js"
 import { buildPrograms, makeSite, type Page, type Site, until } from "./site.js"
 import { makeTraffic, type Traffic } from "./traffic.js"
 

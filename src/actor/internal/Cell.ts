@@ -35,6 +35,8 @@ import type {
 
 export interface Cell extends ActorRef<never> {
   readonly system: System
+  /** In the ref of a virtual actor, its cell at this node. */
+  readonly local?: Cell | undefined
   readonly parent: Cell | undefined
   readonly siblings: Children<Cell>
   readonly name: string
@@ -160,6 +162,8 @@ export interface GroupLifecycle {
   onExit(child: Cell, reason: Reason): void
   /** Called when a child has terminated and will not be started again. */
   gone(child: Cell): void
+  /** Returns the `Self` of the next instance, if it is not the usual one. */
+  makeSelf?(): { end(): void }
 }
 
 /** Starts the stream with which an actor has answered, and ends the ask with the ref of its source. */

@@ -36,7 +36,9 @@ export class Deadlines<A extends Expiring<A>> {
     if (this.sleeper !== undefined) interrupt(this.sleeper)
   }
 
+  /** An ask that has waited on its way keeps its place. */
   add(ask: A): void {
+    if (ask.before !== undefined || this.first === ask) return
     ask.before = this.last
     if (this.last === undefined) this.first = ask
     else this.last.after = ask

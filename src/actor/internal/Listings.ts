@@ -8,6 +8,7 @@ import type { Cell } from "./Cell.js"
 import type { Pace } from "./Pace.js"
 import { textOf } from "./remote/addressCodec.js"
 import { RemoteRef } from "./remote/RemoteRef.js"
+import { isVirtual } from "./remote/virtual.js"
 import type { ActorRef, Key, ReceptionistService } from "./types.js"
 
 type Ref = ActorRef<never>
@@ -71,6 +72,11 @@ export class Listings implements ReceptionistService {
   register<M>(key: Key<M>, ref: ActorRef<M>): Effect.Effect<void, never, Scope.Scope> {
     if (ref instanceof RemoteRef && !ref.isOwn) {
       return Effect.die(new RangeError(`an actor can only be registered on its own node, got ${textOf(ref.address)}`))
+    }
+    if (isVirtual(ref.address.path)) {
+      return Effect.die(
+        new RangeError(`${ref.address.path} cannot be registered: VirtualActor.ref finds it at any node`)
+      )
     }
     const enlist = (ref as unknown as Cell).extras?.enlist // the cell is the ref (see ActorRef.ts)
     if (enlist !== undefined) return enlist({ kind: "key", id: key.id })

@@ -38,6 +38,7 @@ import { Pace } from "./Pace.js"
 import { printAsAddress, textOf } from "./remote/addressCodec.js"
 import { KnownRefs } from "./remote/KnownRefs.js"
 import { type RemoteNodes, RemoteRef, type RemoteSystem } from "./remote/RemoteRef.js"
+import { anyNode, isVirtual, type VirtualActors } from "./remote/virtual.js"
 import { SelfImpl } from "./SelfImpl.js"
 import { GATED, IDLE } from "./Status.js"
 import { Drops, settle, stopOf, timeLeft } from "./stops.js"
@@ -132,6 +133,7 @@ export class SystemImpl implements RemoteSystem {
   readonly refs = new KnownRefs()
   readonly counters = { spawned: 0, ended: 0, crashes: 0, deadLetters: 0, undecodable: 0 }
   remote: RemoteNodes | undefined = undefined
+  virtual: VirtualActors | undefined = undefined
   private readonly lists = new Map<number, Deadlines<Ask>>()
   private listsAtMost = 64
   private readonly fibers = new Set<ReturnType<typeof fork>>()
@@ -201,7 +203,7 @@ export class SystemImpl implements RemoteSystem {
   private readonly initialize = (cell: Cell): Effect.Effect<unknown, unknown, unknown> | undefined => {
     try {
       unstashAll(cell) // the previous instance stashed these messages for a state that no longer exists
-      cell.self = new SelfImpl(cell)
+      cell.self = cell.group?.makeSelf?.() ?? new SelfImpl(cell)
       cell.table = this.meters === undefined ? this.tableOf(cell) : this.meters.wrap(cell, this.tableOf(cell))
       const state = cell.definition.initial(cell.self as never)
       if (!Effect.isEffect(state)) {
@@ -379,19 +381,19 @@ export class SystemImpl implements RemoteSystem {
 
   /** Returns the actor of this node with this path and incarnation, or undefined if it has terminated. */
   find({ incarnation, path }: Pick<Address, "path" | "incarnation">): Cell | undefined {
-    let children: Children<Cell> | undefined = this.roots
-    let cell: Cell | undefined
-    for (const name of path.split("/").slice(1)) {
-      cell = children?.get(name)
-      children = cell?.children
-    }
-    return cell?.incarnation === incarnation ? cell : undefined
+    const names = path.split("/").slice(1)
+    let cells = names[0] === ""
+      ? this.virtual?.cellsAt(`/${names.splice(0, 3).join("/")}`) ?? []
+      : [this.roots.get(names.shift()!)]
+    for (const name of names) cells = cells.map((cell) => cell?.children?.get(name))
+    return cells.find((cell) => cell?.incarnation === incarnation)
   }
 
   readonly refAt = (address: Address): ActorRef<never> => {
     const cell = address.node === this.node ? this.find(address) : undefined
     const text = textOf(address)
-    const ref = cell ?? this.refs.get(text) ?? new RemoteRef(this, address)
+    const virtual = address.node === anyNode && isVirtual(address.path) ? this.virtual : undefined
+    const ref = cell ?? this.refs.get(text) ?? virtual?.refAt(address.path) ?? new RemoteRef(this, address)
     this.refs.add(text, ref)
     return ref
   }
@@ -430,6 +432,9 @@ export class SystemImpl implements RemoteSystem {
     return Effect.flatMap(this.pace.inLoop, () => {
       const cell = ref as unknown as Cell | RemoteRef // the cell is the ref (see ActorRef.ts)
       if (cell instanceof RemoteRef) return cell.stop(millis)
+      if (isVirtual(cell.path)) {
+        return Effect.die(new TypeError(`${cell.path} is virtual, so only \`self.stop\` ends it`))
+      }
       return attending(cell, () => stopAndWait(cell, grant(cell, millis)))
     })
   }

@@ -32,7 +32,7 @@ export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effec
       // the search and the wait are one step, or two actors could close a cycle at the same time and both miss it
       if (asker !== undefined) {
         admitSenders(asker)
-        const chain = cycle(asker, cell)
+        const chain = cycle(asker, cell.local ?? cell)
         if (chain !== undefined) return resume(Effect.die(new AskCycle({ chain })))
       }
 

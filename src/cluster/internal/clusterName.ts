@@ -1,6 +1,6 @@
 /** How a schema of PostgreSQL records the name of its cluster: as the key of a row in the table `members`. */
 import { shown, unwrapped } from "../../core/internal/settingText.js"
-import { hash } from "../../protocols/durable-actors/Placement.js"
+import { hash } from "../../protocols/placement/Placement.js"
 
 export const clusterKeyPrefix = "#cluster/"
 

@@ -1,5 +1,5 @@
 /**
- * A whole node of durable actors in one layer. Its settings make the same program a single node, a member of a Raft
+ * A whole node of durable and virtual actors in one layer. Its settings make the same program a single node, a member of a Raft
  * cluster, or a host on PostgreSQL. Provide a `ClusterNode` to it, and the actors share that node with other services.
  *
  * @since 0.4.0
@@ -8,7 +8,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import type { NeedsOf } from "../../actor/declare/internal/types.js"
 import { NodeParts, refusal, serveOperators } from "../../cluster/internal/foundation.js"
 import { admitActorStore } from "../../cluster/internal/newActorStore.js"
 import { type Purpose, purpose } from "../../cluster/internal/purpose.js"
@@ -30,7 +29,6 @@ import { atMembers, visitStore } from "./internal/actor-node/visit.js"
 import type { Provided } from "./internal/attachments.js"
 import { declaration, reportingOf } from "./internal/service.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
-import type { Behavior, Type } from "./internal/types.js"
 
 /** @since 0.4.0 */
 export { InvalidSettings, type Settings } from "../../cluster/internal/settings/settings.js"
@@ -73,13 +71,13 @@ export interface Options extends Settings, DurableActors.Options {}
  * @since 0.4.0
  * @category layers
  */
-export const layer = <const Behaviors extends ReadonlyArray<Behavior<never, unknown, unknown, unknown>>>(
+export const layer = <const Behaviors extends ReadonlyArray<DurableActors.Hosted>>(
   behaviors: Behaviors,
   options: Options = {}
 ): Layer.Layer<
   DurableActors.DurableActors | ActorStore | Provided<Behaviors[number]>,
   InvalidSettings | ActorStoreError | StartError | NetworkListenError,
-  Exclude<Exclude<NeedsOf<Behaviors[number]>, Provided<Behaviors[number]>>, ActorStore>
+  Exclude<DurableActors.Requirements<Behaviors[number]>, ActorStore>
 > => {
   // a misspelt option stays among the limits also without a value, and is refused there
   const given = Object.entries(options).filter(([name]) => !(name in prerequisites))
@@ -162,7 +160,7 @@ export interface CallerOptions
  * @since 0.7.0
  * @category layers
  */
-export const layerCaller = <const Types extends ReadonlyArray<Type<never>>>(
+export const layerCaller = <const Types extends ReadonlyArray<DurableActors.Called>>(
   types: Types,
   options: CallerOptions = {}
 ): Layer.Layer<

@@ -13,6 +13,7 @@ import { purpose } from "../../cluster/internal/purpose.js"
 import { buildFresh } from "../../fibers/Instances.js"
 import type { NetworkJoinError } from "../../network/NetworkError.js"
 import type { OutcomeUnknown } from "../../services/consensus/ReplicatedStateMachine.js"
+import type * as Virtual from "../../virtual/internal/types.js"
 import type { Ref } from "./DurableActor.js"
 import type { SteeringError } from "./internal/attachments.js"
 import { attachedServices, listedOf, type Provided } from "./internal/attachments.js"
@@ -32,7 +33,8 @@ import { type ActorType, typeOf } from "./internal/schemas/ActorType.js"
 import { type Options, settingsOf } from "./internal/settings.js"
 import { assertKnown } from "./internal/stores/options.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
-import type { Behavior, Type } from "./internal/types.js"
+import type { Behavior, Code, Type } from "./internal/types.js"
+import { isVirtualType, startVirtual, type VirtualNeeds } from "./internal/virtual.js"
 
 /** @since 0.3.0 */
 export { IncompatibleActor } from "./internal/errors.js"
@@ -51,35 +53,60 @@ export { DurableActors, type Node } from "./internal/node.js"
 /** @since 0.3.0 */
 export type { Options } from "./internal/settings.js"
 
-type AnyBehavior = Behavior<never, unknown, unknown, unknown>
+/**
+ * A type of durable or virtual actors with its handlers.
+ *
+ * @since 0.10.0
+ * @category models
+ */
+export type Hosted = Behavior<never, unknown, unknown, unknown> | Virtual.Behavior<never, unknown>
 
-const layerOf = <List extends ReadonlyArray<Type<never> | AnyBehavior>>(
-  list: List,
+/**
+ * A type of durable or virtual actors, with or without its handlers.
+ *
+ * @since 0.10.0
+ * @category models
+ */
+export type Called = Type<never> | Virtual.Type<never>
+
+/**
+ * The services that the handlers of these types need, beyond those of their node.
+ *
+ * @since 0.10.0
+ * @category models
+ */
+export type Requirements<T> = Exclude<NeedsOf<T> | Exclude<VirtualNeeds<T>, DurableActors>, Provided<T>>
+
+const layerOf = <List extends ReadonlyArray<Called | Hosted>>(
+  all: List,
   options: Options,
   isHost: boolean
 ): Layer.Layer<DurableActors | Provided<List[number]>, NetworkJoinError, ActorStore> => {
-  const types: Environment["types"] = new Map(list.map((one) => {
-    const code = isHost && "code" in one ? one.code : undefined
-    if (isHost && code === undefined) {
-      throw new RangeError(`durable actors: ${one.name} has no handlers; call .on first`)
-    }
-    return [one.name, listedOf(one, code)]
-  }))
-  const twice = list.find(({ name }, i) => list.findIndex((other) => other.name === name) < i)
+  const unfinished = isHost ? all.find((one) => !("code" in one || "hasHandlers" in one)) : undefined
+  if (unfinished !== undefined) {
+    throw new RangeError(`durable actors: ${unfinished.name} has no handlers; call .on first`)
+  }
+  const twice = all.find(({ name }, i) => all.findIndex((other) => other.name === name) < i)
   if (twice !== undefined) throw new RangeError(`durable actors: two types have the name ${JSON.stringify(twice.name)}`)
+
+  const list = all.filter((one) => !isVirtualType(one)) as ReadonlyArray<Type<never> & { readonly code?: Code }>
+  const types: Environment["types"] = new Map(
+    list.map((one) => [one.name, listedOf(one, isHost ? one.code : undefined)])
+  )
   const settings = settingsOf(options)
-  return Layer.effectContext(Effect.flatMap(purpose, (use) => {
+  return Layer.effectContext(Effect.gen(function*() {
     // a release that is only being checked must run no actor
-    if (isHost && use === "deploy check") return buildFresh(layerOf(list, options, false))
-    let services = Context.empty()
-    const attach = (node: Node, mode: Mode) => services = attachedServices(list, { node: Effect.succeed(node), mode })
+    if (isHost && (yield* purpose) === "deploy check") return yield* buildFresh(layerOf(all, options, false))
     const inbox = isHost ? inboxOf({ types }) : undefined
-    const checked = inbox === undefined ? Effect.void : Effect.flatMap(ActorStore, inbox.checkStart)
-    return Effect.map(
-      Effect.andThen(checked, make(types, settings, isHost, attach)),
-      // each attachment adds the services that its type declares
-      (node) => Context.add(services as Context.Context<Provided<List[number]>>, DurableActors, node)
-    )
+    if (inbox !== undefined) yield* inbox.checkStart(yield* ActorStore)
+
+    const tenant = yield* startVirtual(all.filter(isVirtualType), settings, isHost)
+    let services: Context.Context<never> = tenant?.services ?? Context.empty()
+    const attach = (node: Node, mode: Mode) =>
+      services = Context.merge(services, attachedServices(list, { node: Effect.succeed(node), mode }))
+    const node = yield* make(types, settings, isHost, attach, tenant)
+    // each attachment adds the services that its type declares
+    return Context.add(services as Context.Context<Provided<List[number]>>, DurableActors, node)
   }))
 }
 
@@ -104,13 +131,13 @@ const layerOf = <List extends ReadonlyArray<Type<never> | AnyBehavior>>(
  * @since 0.3.0
  * @category layers
  */
-export const layer = <const Behaviors extends ReadonlyArray<AnyBehavior>>(
+export const layer = <const Behaviors extends ReadonlyArray<Hosted>>(
   behaviors: Behaviors,
   options: Options = {}
 ): Layer.Layer<
   DurableActors | Provided<Behaviors[number]>,
   NetworkJoinError,
-  ActorStore | Exclude<NeedsOf<Behaviors[number]>, Provided<Behaviors[number]>>
+  ActorStore | Requirements<Behaviors[number]>
 > => layerOf(behaviors, options, true)
 
 /**
@@ -119,7 +146,7 @@ export const layer = <const Behaviors extends ReadonlyArray<AnyBehavior>>(
  * @since 0.3.0
  * @category layers
  */
-export const layerCaller = <const Types extends ReadonlyArray<Type<never>>>(
+export const layerCaller = <const Types extends ReadonlyArray<Called>>(
   types: Types,
   options: Pick<Options, "maxCalls" | "maxStepBytes" | "timeout" | "tracing"> = {}
 ): Layer.Layer<DurableActors | Provided<Types[number]>, NetworkJoinError, ActorStore> => layerOf(types, options, false)

@@ -1,5 +1,5 @@
 /**
- * A node of durable actors: it calls actors (`Lanes`), and owns partitions (`Placement`, `Owner`), whose steps it commits
+ * A node of durable actors: it calls actors (`Lanes`), and owns partitions (`Rounds`, `Owner`), whose steps it commits
  * to a store (`Commits`). The driver runs the actors: it answers each `Deliver` with a `Step` or a `Decline`.
  *
  * Guarantee: a call takes effect at most once, and exactly once if it is answered. No answer shows a step that is not
@@ -17,11 +17,12 @@
  */
 import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Protocol } from "../../core/Protocol.js"
+import { hash } from "../placement/Placement.js"
 import * as Commits from "./Commits.js"
 import * as Lanes from "./Lanes.js"
 import * as Owner from "./Owner.js"
-import * as Placement from "./Placement.js"
 import * as Releases from "./Releases.js"
+import * as Rounds from "./Rounds.js"
 import type { Write } from "./Rows.js"
 import * as Sessions from "./Sessions.js"
 import {
@@ -48,7 +49,7 @@ export const protocol = <V>(config: Config<V>): Host<V> => ({
     const state: State<V> = {
       node,
       id: `${incarnation + 1}${config.idSuffix ?? ""}:${node}`,
-      session: `${incarnation + 1}.${Placement.hash(node).toString(36)}`,
+      session: `${incarnation + 1}.${hash(node).toString(36)}`,
       phase: "member",
       beat: 0,
       round: 0,
@@ -60,7 +61,7 @@ export const protocol = <V>(config: Config<V>): Host<V> => ({
       owned: Array.from({ length: config.partitions }, () => undefined),
       lanes: PersistentMap.empty()
     }
-    return Placement.coordinate(config, state, false, out)
+    return Rounds.coordinate(config, state, false, out)
   },
   onMessage: (state, from, message, out) => {
     switch (message._tag) {
@@ -75,7 +76,7 @@ export const protocol = <V>(config: Config<V>): Host<V> => ({
       }
       case "View":
         return state.isWaiting && message.round === state.round
-          ? Placement.observe(config, state, message.view, out)
+          ? Rounds.observe(config, state, message.view, out)
           : state
       case "Loaded": {
         const owned = state.owned[message.partition]
@@ -155,10 +156,10 @@ const perform = <V>(config: Config<V>, state: State<V>, request: Request<V>, out
       return owned?.epoch === request.epoch ? Commits.close(state, owned, out) : state
     }
     case "Announce":
-      return state.isWaiting ? state : Placement.coordinate(config, state, false, out)
+      return state.isWaiting ? state : Rounds.coordinate(config, state, false, out)
     case "Leave":
       if (state.phase !== "member") return state
-      return { ...Placement.follow(config, { ...state, phase: "leaving" }, out), isStale: true }
+      return { ...Rounds.follow(config, { ...state, phase: "leaving" }, out), isStale: true }
   }
 }
 
@@ -173,10 +174,10 @@ const fire = <V>(config: Config<V>, state: State<V>, timer: Timer, out: Out<V>):
       }
       Commits.repeat(config, state, out)
       const next = Lanes.tick(config, state, out)
-      return next.isStale && !next.isWaiting ? Placement.coordinate(config, next, false, out) : next
+      return next.isStale && !next.isWaiting ? Rounds.coordinate(config, next, false, out) : next
     }
     case "beat":
-      return Placement.coordinate(config, Commits.flush(config, state, out), true, out)
+      return Rounds.coordinate(config, Commits.flush(config, state, out), true, out)
     case "sweep":
       return {
         ...state,

@@ -2,6 +2,9 @@
  * The data of durable actors, as a store sees them: ordered tables of rows in each partition, and an owner and an epoch
  * for each partition. A store does not read the values, whose type is `V`.
  */
+import type { Claim, Ownership } from "../placement/Placement.js"
+
+export type { Claim, Ownership }
 
 /** The tables of each partition. Only its owner writes them, or lets another owner do so (`ForeignWrites`). */
 export const ownedTables = [
@@ -37,17 +40,6 @@ export interface Write<V> {
 
 /** An upper bound of the bytes that a write or a batch takes in a commit, besides its key and its value. */
 export const overheadBytes = 32
-
-/** The owner of a partition. A new partition has the owner "" and the epoch 0. */
-export interface Ownership {
-  readonly owner: string
-  readonly epoch: number
-}
-
-/** If the partition still has this epoch, it gets this owner, the next epoch, and the sequence number 0. */
-export interface Claim extends Ownership {
-  readonly partition: number
-}
 
 /** The rows of the table `members`, and the ownership of each partition. */
 export interface View<V> {

@@ -2,7 +2,10 @@
 import type { NodeId } from "../../core/NodeId.js"
 import type { PersistentMap } from "../../core/PersistentMap.js"
 import type { Outbox, Types } from "../../core/Protocol.js"
+import type { Affinity, Member } from "../placement/Placement.js"
 import type { Batch, Claim, ForeignWrites, Ownership, Table, Verdict, View, Write } from "./Rows.js"
+
+export { nodeOf } from "../placement/Placement.js"
 
 /** The values of the rows that the protocol itself writes. */
 export type Stored<V> =
@@ -23,8 +26,7 @@ export interface Config<V> {
   readonly isHost: boolean
   /** Follows the incarnation in the id of the node. The protocol does not read it. */
   readonly idSuffix?: string
-  /** A partition belongs at one of the members with the highest affinity for it. All hosts must come to agree on these numbers. */
-  readonly affinity?: (member: string, partition: number) => number
+  readonly affinity?: Affinity
   /** A lane reports its answered calls when this many lie above its floor. By default it reports only the floor. */
   readonly maxAnswered?: number
   /** A member is expelled when this node has seen the same heartbeat of it in this many further rounds. */
@@ -290,14 +292,6 @@ export interface Owned<V> {
   readonly inFlight: { readonly batch: Batch<V>; readonly steps: ReadonlyArray<Staged<V>> } | undefined
 }
 
-export interface Member {
-  readonly id: string
-  readonly beat: number
-  readonly isLeaving: boolean
-  /** The number of rounds in which this node has seen the same heartbeat. */
-  readonly silence: number
-}
-
 export interface State<V> {
   readonly node: NodeId
   /** The name of this lifetime of the node: `incarnation:node`. */
@@ -330,9 +324,6 @@ export type HostTypes<V> = Types<{
 }>
 
 export type Out<V> = Outbox<HostTypes<V>>
-
-/** Returns the node of a member's id. */
-export const nodeOf = (id: string): NodeId => id.slice(id.indexOf(":") + 1) as NodeId // an id ends with a node id
 
 /** Returns the name of the session of a partition. That of a node begins with a digit. */
 export const sessionOf = (partition: number): string => `p${partition}`

@@ -3,6 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
+import { ownerOf } from "../../actor/internal/actorFiber.js"
 import { type AnyFiber, setReference, withFiber } from "../../actor/internal/fiber.js"
 import type { Fence } from "../../core/internal/fence.js"
 import * as Requests from "../../fibers/Requests.js"
@@ -62,6 +63,15 @@ interface Acquisition {
 /** By the fiber of the `acquire`, by its Scope, and by the consensus service of its node. */
 const byOwner = new WeakMap<object, Set<Acquisition>>()
 
+/** The leases of virtual actors, by the list that contains their activations. One also holds for their children and forks. */
+export const leases = new WeakMap<object, HeldLock>()
+
+const leaseOf = (fiber: AnyFiber): HeldLock | undefined => {
+  let actor = ownerOf(fiber)
+  while (actor?.parent !== undefined) actor = actor.parent
+  return actor && leases.get(actor.siblings)
+}
+
 const locksIn = (chain: Chain | undefined): Array<HeldLock> => {
   const locks: Array<HeldLock> = []
   for (let at = chain; at !== undefined; at = at.around) locks.push(at.lock)
@@ -103,6 +113,8 @@ const isUntraceable = ({ fiber, lock }: Acquisition): boolean =>
  */
 export const heldBy = (fiber: AnyFiber, node?: object): ReadonlyArray<HeldLock> => {
   const found = [...locksIn(fiber.getRef(bodies)), ...locksIn(fiber.getRef(acquired))]
+  const lease = leaseOf(fiber)
+  if (lease !== undefined) found.push(lease)
   const left = fiber.getRef(ignored)
   for (const owner of [fiber, scopeOf(fiber), left === undefined ? node : undefined]) {
     for (const one of (owner && byOwner.get(owner)) ?? []) if (isUntraceable(one)) found.push(one.lock)

@@ -28,8 +28,10 @@ import {
   type SenderSchema,
   type Written
 } from "./messageCodec.js"
+import { Obstacle, terminated } from "./Obstacle.js"
 import { RemoteRef } from "./RemoteRef.js"
 import { threadToward } from "./threadNames.js"
+import { isVirtual } from "./virtual.js"
 
 /** What a frame says about its messages. */
 export interface Origin {
@@ -66,10 +68,10 @@ export class Arrivals {
   /** Returns the receiving actors with their decoded messages. There is at least one entry. */
   open(frame: Of<"Tell" | "Ask">, origin: Origin): ReadonlyArray<Arrival | Refusal> {
     const { system } = this.link.host
-    const cell = this.find(frame)
-    if (cell === undefined) {
-      this.refuse(frame)
-      return [new Refusal({ _tag: "NotFound" })]
+    const cell = this.receiverOf(frame)
+    if (cell instanceof Obstacle) {
+      this.refuse(frame, cell)
+      return [new Refusal(cell.reason)]
     }
     const written = frame.message
     if (cell instanceof RemoteRef) {
@@ -93,15 +95,15 @@ export class Arrivals {
   deliverBatch(frame: Of<"Tells">): void {
     const { link, session } = this
     const { system } = link.host
-    const cell = this.find(frame)
+    const cell = this.receiverOf(frame)
     const { largestWindow, leastWindow } = windows
-    const capacity = cell instanceof RemoteRef ? 0 : cell?.options.mailbox.capacity ?? 0
+    const capacity = cell instanceof RemoteRef || cell instanceof Obstacle ? 0 : cell.options.mailbox.capacity
     const window = Math.max(leastWindow, Math.min(largestWindow, capacity))
     const settle = (count: number): void => {
       if (session === this.session) link.request({ _tag: "Admit", lane: frame.incarnation, count, window })
     }
-    if (cell === undefined) {
-      this.refuse(frame)
+    if (cell instanceof Obstacle) {
+      this.refuse(frame, cell)
       return settle(frame.count)
     }
     let settled = frame.count
@@ -147,16 +149,16 @@ export class Arrivals {
   }
 
   /** Reports the messages of a frame as dead letters, because their actor or their session has ended. */
-  refuse(frame: Frame | Payload): void {
+  refuse(frame: Frame | Payload, obstacle?: Obstacle): void {
     switch (frame._tag) {
       case "Meant":
       case "Traced":
         return this.refuse(frame.frame)
       case "Tell":
       case "Ask":
-        return this.deadLetter(frame, frame.message)
+        return this.deadLetter(frame, frame.message, obstacle)
       case "Tells":
-        return forEachRange(frame, (start, end) => this.deadLetter(frame, partOf(frame.messages, start, end)))
+        return forEachRange(frame, (start, end) => this.deadLetter(frame, partOf(frame.messages, start, end), obstacle))
     }
   }
 
@@ -190,10 +192,16 @@ export class Arrivals {
     return this.last = system.find(location)
   }
 
-  private deadLetter(location: Location, message: Written): void {
+  private receiverOf(location: Location): Cell | Obstacle {
+    if (!isVirtual(location.path)) return this.find(location) ?? terminated
+    return this.link.host.system.virtual?.receiverAt(this.link.node, location) ?? terminated
+  }
+
+  private deadLetter(location: Location, message: Written, obstacle: Obstacle | undefined): void {
     const { system } = this.link.host
-    const address = addressOf(location, system.node)
-    system.deadLetter({ address }, message, this.find(location) === undefined ? "terminated" : "unreachable")
+    const isGone = !isVirtual(location.path) && this.find(location) === undefined
+    const reason = obstacle?.deadLetterReason ?? (isGone ? "terminated" : "unreachable")
+    system.deadLetter({ address: addressOf(location, system.node) }, message, reason)
   }
 
   private backlogOf(cell: Cell): Backlog {

@@ -45,7 +45,9 @@ export class Backlog {
   private isAdvancing = false
 
   constructor(private readonly host: Host, private readonly cell: Cell, private readonly onEmpty: () => void) {
-    if (!(cell instanceof RemoteRef)) (cell.more.backlogs ??= new Set()).add(this)
+    if (cell.address.node === host.system.node && !(cell instanceof RemoteRef)) {
+      ;(cell.more.backlogs ??= new Set()).add(this)
+    }
   }
 
   /** `waiting` is the result of `offer`, if the message was offered already. */

@@ -15,6 +15,8 @@ export interface Addressee {
   readonly address: Address
   /** Whether the messages come from a topic. */
   readonly isSubscriber?: boolean
+  /** Takes the message of a sender that has waited, and returns true, if the actor has moved meanwhile. */
+  divert?(message: Tagged): boolean
 }
 
 export class Obstacle {

@@ -77,7 +77,7 @@ export class Peer implements Link, RemoteNode {
   private queuedBytes = 0
   private looksLeft = 0
   private readonly burst = new Burst(this)
-  private readonly tells: Tells
+  readonly tells: Tells
   readonly arrivals = new Arrivals(this)
   private readonly asks = new Asks(this, this.arrivals)
   private readonly watchers = new Watchers(this, this.arrivals)
@@ -376,6 +376,8 @@ export class Peer implements Link, RemoteNode {
         return this.directory.confirm(frame.number)
       case "Detect":
         return this.host.detector.receive(this.node, frame.message)
+      case "Handover":
+        return this.host.system.virtual?.receive(this.node, frame.message)
     }
   }
 

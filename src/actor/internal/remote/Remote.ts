@@ -283,6 +283,9 @@ export const connect = (
 ): Effect.Effect<Remote, NetworkJoinError, Network | Scope.Scope> =>
   Effect.map(prepare(system.node), (start) => start(system, options))
 
+/** The first thread of a system replaces its field `remote`. */
+const remotes = new WeakMap<ActorSystemService, Remote>()
+
 /** Joins the network. Returns a function that connects a new actor system to it. */
 export const join = (
   node: NodeId
@@ -297,14 +300,13 @@ export const join = (
       Effect.map(Random.nextIntBetween(0, 2 ** 52, { halfOpen: true }), (first) => {
         const system = systemOf(service)
         system.incarnations = first
-        system.remote = start(system, options)
+        remotes.set(service, system.remote = start(system, options))
       })
   )
 
 /** Replaces the option `nodes` of a running system that has joined a network. */
 export const configure = (service: ActorSystemService, nodes: ReadonlyArray<NodeId>): void => {
-  const { remote } = systemOf(service)
-  if (remote instanceof Remote) remote.configure(nodes)
+  remotes.get(service)?.configure(nodes)
 }
 
 /** A ref is a cell or a RemoteRef (see ActorRef.ts), and each has a reference to its system. */

@@ -105,6 +105,16 @@ export class Tells {
     this.send(to, message, this.spanOf(message), false)
   }
 
+  /** Sends a message in its lane without waiting. The receiver keeps it until the mailbox has room. */
+  push(to: Addressee, message: Tagged): void {
+    this.send(to, message, this.spanOf(message), false)
+  }
+
+  /** Lets the senders continue whose actors have moved. */
+  divert(): void {
+    for (const lane of Array.from(this.lanes.keys())) this.admit(lane)
+  }
+
   /** Lets the senders of a lane continue, as far as they can. */
   admit(lane: number): void {
     const senders = this.lanes.get(lane)
@@ -113,7 +123,7 @@ export class Tells {
     // a step of the session may call this method again, so the lane is not listed meanwhile
     this.lanes.delete(lane)
     for (const sender of senders) {
-      if (this.sendOrSkip(sender.to, sender.message, sender.span)) {
+      if (sender.to.divert?.(sender.message) === true || this.sendOrSkip(sender.to, sender.message, sender.span)) {
         senders.delete(sender)
         sender.resume()
       } else if (!this.silence.isSilent) break
@@ -148,7 +158,7 @@ export class Tells {
     this.lanes.clear()
     for (const senders of waiting) {
       for (const { message, resume, to } of senders) {
-        unreachable.dropTell(this.link.host.system, to, message)
+        if (to.divert?.(message) !== true) unreachable.dropTell(this.link.host.system, to, message)
         resume()
       }
       senders.clear()

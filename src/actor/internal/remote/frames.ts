@@ -60,6 +60,24 @@ export type Payload = typeof Payload.Type
 const Trace = Schema.Struct({ traceId: Schema.String, spanId: Schema.String })
 export type Trace = typeof Trace.Type
 
+const Tenure = { partition: Id, epoch: Id }
+
+/** The messages by which virtual actors move. `src/virtual/internal/Tenure.ts` explains them. */
+const Handover = Schema.Union([
+  Schema.TaggedStruct("Open", Tenure),
+  Schema.TaggedStruct("Opened", Tenure),
+  Schema.TaggedStruct("Close", Tenure),
+  Schema.TaggedStruct("Closed", Tenure),
+  Schema.TaggedStruct("Query", Tenure),
+  Schema.TaggedStruct("Remains", {
+    ...Tenure,
+    holder: Schema.String,
+    epochs: Schema.Array(Id),
+    hashes: Schema.Array(Id)
+  })
+])
+export type Handover = typeof Handover.Type
+
 const Frame = Schema.Union([
   // an answer needs no description if both nodes have the same class
   Answer,
@@ -96,7 +114,8 @@ const Frame = Schema.Union([
   }),
   Schema.TaggedStruct("Probe", { lane: Id, position: Id }),
   Schema.TaggedStruct("Credit", { lane: Id, settled: Id, window: Id }),
-  Schema.TaggedStruct("Traced", { as: Id, trace: Trace, frame: Payload })
+  Schema.TaggedStruct("Traced", { as: Id, trace: Trace, frame: Payload }),
+  Schema.TaggedStruct("Handover", { message: Handover })
 ])
 export type Frame = typeof Frame.Type
 export type Of<Tag extends (Frame | Payload)["_tag"]> = Extract<Frame | Payload, { readonly _tag: Tag }>

@@ -19,6 +19,7 @@ import { laneOf } from "../../../protocols/durable-actors/Lanes.js"
 import type { Event } from "../../../protocols/durable-actors/Types.js"
 import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
+import type { Tenant } from "../../../virtual/internal/start.js"
 import { Hosting } from "./activation/Hosting.js"
 import { Caller } from "./calls/Caller.js"
 import { inboxOf } from "./calls/Inbox.js"
@@ -346,18 +347,25 @@ class Parts implements Node, Listener {
   /** Hands the partitions over, and waits for the attempts of jobs and the calls of this node, all within a deadline. */
   stop(isHost: boolean, detail = "the node has stopped"): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
-      const { caller, env: { driver, shutdown, tasks }, hosting } = this
+      const { caller, env: { driver, membership, settings, shutdown, tasks, tenant }, hosting } = this
+      if (tenant !== undefined && this.refusedWith === undefined && !tasks.isStopped) {
+        const hasSuccessor = membership.others.some(({ isServing }) => isServing)
+        const millis = hasSuccessor ? Math.min(settings.handoverTimeout, stopMillis) : settings.clusterStopTimeout
+        yield* Microtask.awaitFiber(tasks.run(tenant.rest(hasSuccessor, millis))!)
+      }
       if (shutdown.unclaimed.all.size > 0 && !tasks.isStopped) {
         yield* Microtask.awaitFiber(tasks.run(shutdown.unclaimed.empty)!)
       }
       if (this.isStarted && !tasks.isStopped) {
         driver.leave()
         shutdown.finalize()
-        const orderly = Effect.all([isHost ? this.left.await : Effect.void, hosting.named.jobs.moved.idle, caller.idle])
+        const left = isHost ? this.left.await : Effect.void
+        const orderly = Effect.all([left, tenant?.handOver ?? Effect.void, hosting.named.jobs.moved.idle, caller.idle])
         const deadline = Effect.race(Standstill.deadline(shutdown.handoverMillis + stopMillis), this.withoutWork())
         // this fiber may have been interrupted, so the race needs one of its own
         const race = tasks.run(Effect.andThen(Effect.race(Effect.asVoid(orderly), deadline), shutdown.report))
         yield* Microtask.awaitFiber(race!)
+        if (tenant !== undefined && !tasks.isStopped) yield* Microtask.awaitFiber(tasks.run(tenant.end(true))!)
       }
       yield* this.end(detail)
     })
@@ -365,9 +373,9 @@ class Parts implements Node, Listener {
 
   /** Ends when a stop has had no running work for a while. It then only waits for the store or for calls, which get less time. */
   private withoutWork(): Effect.Effect<void> {
-    const { env: { settings, tasks }, hosting: { named: { jobs }, partitions } } = this
+    const { env: { settings, tasks, tenant }, hosting: { named: { jobs }, partitions } } = this
     const hasWork = () =>
-      jobs.runner.attempts.size > 0 ||
+      jobs.runner.attempts.size > 0 || tenant?.isBusy() === true ||
       [...partitions.values()].some(({ epoch }) => epoch.handover !== undefined && epoch.status === "serving")
     return Effect.gen(function*() {
       let workedAt = tasks.now()
@@ -388,7 +396,9 @@ class Parts implements Node, Listener {
   /** Stops at once, without a handover. */
   end(detail: string): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
-      const { caller, hosting, env: { settings, tasks, waits } } = this
+      const { caller, hosting, env: { settings, tasks, tenant, waits } } = this
+      const tenantEnd = tenant && tasks.run(tenant.end(false))
+      if (tenantEnd !== undefined) tasks.abandon(tenantEnd)
       caller.problem = new Refused({ reason: "Unreachable", detail })
       caller.expire()
       for (const partition of hosting.partitions.keys()) hosting.close(partition)
@@ -399,6 +409,7 @@ class Parts implements Node, Listener {
         )
       )
       yield* tasks.stop(Microtask.forever(Effect.andThen(Durations.sleep(settings.warnAfter), report)))
+      if (tenantEnd !== undefined) yield* Microtask.awaitFiber(tenantEnd)
       this.env.timelines.release()
       yield* Deferred.interrupt(this.readiness)
     })
@@ -464,7 +475,8 @@ export const make = (
   types: Environment["types"],
   options: Settings,
   isHost: boolean,
-  servicesOf: (node: Node, mode: Mode) => Context.Context<never> = Context.empty
+  servicesOf: (node: Node, mode: Mode) => Context.Context<never> = Context.empty,
+  tenant?: Tenant
 ): Effect.Effect<Node, NetworkJoinError, ActorStore | Scope.Scope> =>
   Effect.gen(function*() {
     const given = yield* ActorStore
@@ -483,7 +495,8 @@ export const make = (
         return Context.merge(context, Context.add(servicesOf(node, mode), DurableActors, node))
       }
     )
-    const tasks = new Tasks(mode.services(Requests.strip(references)), clock, mode)
+    const services = mode.services(Requests.strip(references))
+    const tasks = new Tasks(services, clock, mode)
     // the time of day keeps two starts apart also if the program fixes the seed of Random
     const incarnation =
       ((yield* Random.nextIntBetween(0, 2 ** 30, { halfOpen: true })) * 2 ** 22 + Math.floor(tasks.wallClock())) %
@@ -516,6 +529,7 @@ export const make = (
       membership,
       capacity,
       releases,
+      tenant,
       timelines
     }
     const driver: Driver = new Driver(shared, () => parts, {
@@ -542,6 +556,7 @@ export const make = (
     }
     const parts: Parts = new Parts(env, yield* Deferred.make<void, IncompatibleActor>())
     yield* connect(parts, lineage, isHost ? equalLimitsOf(options) : {})
+    tenant?.attach({ id: driver.state.id, references: services, refresh: () => parts.isStarted && driver.refresh() })
     yield* Effect.addFinalizer(() => parts.stop(isHost))
     const refresh = () => {
       if (!parts.isStarted || tasks.isStopped) return []

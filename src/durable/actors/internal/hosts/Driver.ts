@@ -65,6 +65,7 @@ export class Driver {
   private gatheredTurns = 0
   private isTickDue = false
   private isBeatDue = false
+  private isRoundDue = false
 
   constructor(
     private readonly env: Dependencies,
@@ -78,7 +79,10 @@ export class Driver {
       reply: (reply) => reply._tag === "View" ? this.onView(reply) : this.handle(storeId, reply),
       abort: (partition) => this.abort(partition),
       onCommitEnd: () => this.isFlushDue && this.scheduleFlush(),
-      onRoundEnd: () => this.isBeatDue && this.fire("beat")
+      onRoundEnd: () => {
+        if (this.isBeatDue) this.fire("beat")
+        this.beginDueRound()
+      }
     })
     this.host = Host.protocol<V>({
       store: storeId,
@@ -210,6 +214,19 @@ export class Driver {
       this.isTickDue = false
       this.fire("tick")
     })
+  }
+
+  /** Begins a round soon, after the one that runs. */
+  refresh(): void {
+    if (this.isRoundDue) return
+    this.isRoundDue = true
+    this.env.tasks.soon(() => this.beginDueRound())
+  }
+
+  private beginDueRound(): void {
+    if (!this.isRoundDue || this.link.isInRound) return
+    this.isRoundDue = false
+    this.request({ _tag: "Announce" })
   }
 
   afterSlice(hasBacklog: boolean): void {

@@ -9,9 +9,9 @@
  */
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Endpoint } from "../../../../network/Network.js"
-import { areCut, shouldServe } from "../../../../protocols/durable-actors/Cuts.js"
 import type { Write } from "../../../../protocols/durable-actors/Rows.js"
 import { nodeOf, type State } from "../../../../protocols/durable-actors/Types.js"
+import { areCut, shouldServe } from "../../../../protocols/placement/Cuts.js"
 import { bytesOf } from "../stores/arguments.js"
 import { channel as channelOfStore } from "../stores/messages.js"
 import { corrections, type Host, notesOf } from "./notes.js"

@@ -1,6 +1,6 @@
 /** Applies the rule of `Standby` to the releases that the hosts run. */
-import { preferredTo } from "../../../../protocols/durable-actors/Standby.js"
 import { nodeOf } from "../../../../protocols/durable-actors/Types.js"
+import { preferredTo } from "../../../../protocols/placement/Standby.js"
 import { releaseOf } from "./Membership.js"
 import type { Host } from "./notes.js"
 

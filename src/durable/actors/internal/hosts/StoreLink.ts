@@ -1,6 +1,13 @@
 /** Executes the requests of the protocol at the store. The protocol repeats them, and those that run are not sent twice. */
-import type { Batch, Write } from "../../../../protocols/durable-actors/Rows.js"
-import type { Owned, State, StoreReply, StoreRequest } from "../../../../protocols/durable-actors/Types.js"
+import type { Batch, View, Write } from "../../../../protocols/durable-actors/Rows.js"
+import {
+  nodeOf,
+  type Owned,
+  type State,
+  type StoreReply,
+  type StoreRequest
+} from "../../../../protocols/durable-actors/Types.js"
+import type { Tenant } from "../../../../virtual/internal/start.js"
 import { transactionMark } from "../rows/transactions.js"
 import type { Capacity } from "../runtime/Capacity.js"
 import type { Reads } from "../runtime/Reads.js"
@@ -14,6 +21,7 @@ import type { Lineage } from "./Lineage.js"
 import { Load } from "./Load.js"
 import { Losses } from "./Losses.js"
 import type { Membership } from "./Membership.js"
+import { counter } from "./notes.js"
 import type { Releases } from "./Standby.js"
 import type { Timelines } from "./Timelines.js"
 
@@ -33,6 +41,8 @@ export interface Dependencies {
   readonly timelines: Timelines
   readonly settings: Settings
   readonly shutdown: Shutdown
+  /** The virtual actors, if the node lists any. */
+  readonly tenant: Tenant | undefined
   readonly controls: { isStalled(partition: number): boolean } | undefined
 }
 
@@ -161,6 +171,9 @@ export class StoreLink {
     const added = this.isHost ? [...membership.writes(state), ...this.losses.writes(state, claims)] : []
     const all = new Map<string, Write<V>>()
     for (const write of [...writes, ...added]) all.set(write.key, write)
+    const lease = this.env.tenant?.beginRound()
+    for (const key of lease?.deleted ?? []) all.set(key, { table: "members", key, value: undefined })
+    if (lease?.written !== undefined) all.set(lease.written, counter(lease.written, 1))
     const since = this.roundBeganAt
     this.roundBeganAt = tasks.now()
     this.runningRounds++
@@ -180,10 +193,19 @@ export class StoreLink {
       } else if (round === latest && this.env.lineage.admits(exit.value, routes)) {
         membership.observe(exit.value, since)
         this.losses.observe(membership.notes)
+        if (lease !== undefined) this.showTenant(exit.value, lease.end)
         client.reply({ _tag: "View", round, view: exit.value })
       }
       client.onRoundEnd()
     })
+  }
+
+  /** A view of a server that may be a copy must not renew a lease. */
+  private showTenant({ members, partitions }: View<V>, end: ReturnType<Tenant["beginRound"]>["end"]): void {
+    const { membership, tasks, tenant, timelines } = this.env
+    if (timelines.keepsApart || timelines.problem !== undefined || timelines.hasMadeWay) return
+    tenant!.onHosts(membership.others.map(({ id }) => nodeOf(id)))
+    tasks.guard(() => end({ routes: partitions, keys: members.map(([key]) => key) }))
   }
 
   private commit(batches: ReadonlyArray<Batch<V>>): void {

@@ -11,9 +11,9 @@
  * The tripwires have the same prefix, and belong to no host: see `rows/rowKeys.ts`.
  */
 import type { Address } from "../../../../network/TcpOptions.js"
-import type { Candidate } from "../../../../protocols/durable-actors/Cuts.js"
-import { hash } from "../../../../protocols/durable-actors/Placement.js"
 import { isNote, type View, type Write } from "../../../../protocols/durable-actors/Rows.js"
+import type { Candidate } from "../../../../protocols/placement/Cuts.js"
+import { hash } from "../../../../protocols/placement/Placement.js"
 import { stored } from "../rows/records.js"
 import { sweepTripwirePrefix, tripwirePrefix } from "../rows/rowKeys.js"
 

@@ -1,5 +1,6 @@
 /** What the parts of a node share. */
 import type * as Effect from "effect/Effect"
+import type { Tenant } from "../../../../virtual/internal/start.js"
 import type { Driver } from "../hosts/Driver.js"
 import type { Membership } from "../hosts/Membership.js"
 import type { Timelines } from "../hosts/Timelines.js"
@@ -75,6 +76,8 @@ export interface Environment {
   readonly unknown: UnknownMessages
   readonly membership: Membership
   readonly timelines: Timelines
+  /** The virtual actors, if the node lists any. */
+  readonly tenant: Tenant | undefined
   readonly driver: Driver
   /** The types of this node by name. Only a host has their code. */
   readonly types: ReadonlyMap<string, Listed>

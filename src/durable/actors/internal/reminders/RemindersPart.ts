@@ -4,7 +4,7 @@
  */
 import { Buffer } from "node:buffer"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import { hash } from "../../../../protocols/durable-actors/Placement.js"
+import { hash } from "../../../../protocols/placement/Placement.js"
 import type { Changes } from "../collections/Changes.js"
 import type { Collections } from "../collections/Collections.js"
 import { type Epoch, removal } from "../partition/Epoch.js"

@@ -48,7 +48,7 @@
  * ```
  */
 import { hash as digest } from "node:crypto"
-import { hash } from "../../../../protocols/durable-actors/Placement.js"
+import { hash } from "../../../../protocols/placement/Placement.js"
 
 const longest = 256
 

@@ -1,7 +1,7 @@
 /** How the keys of a task choose its shard, its job and its rows. All of this is a stored format, and must never change. */
 import { hash as digest } from "node:crypto"
 import { Reader } from "../../../../network/codec/bytes.js"
-import { hash } from "../../../../protocols/durable-actors/Placement.js"
+import { hash } from "../../../../protocols/placement/Placement.js"
 import { lazy, type Value } from "../rows/layouts.js"
 import { RunHead } from "./taskMessages.js"
 

@@ -1,31 +1,12 @@
-/**
- * Who owns which partition. Each host writes a heartbeat into the store in rounds, and reads the members and the owners.
- * A partition belongs at the member with the highest weight for it, so a change of the members moves few of them.
- *
- * An owner drains a partition that belongs elsewhere, and then assigns it. A partition whose owner is no member is
- * claimed by the member at which it belongs. Safety does not depend on any of this: each claim raises the epoch.
- *
- * Source: D. Thaler and C. Ravishankar, "Using Name-Based Mappings to Increase Hit Rates", 1998.
- */
+/** The rounds of a host with the store (see `placement/Placement`), and the opening and draining of its partitions. */
 import { PersistentMap } from "../../core/PersistentMap.js"
+import * as Placement from "../placement/Placement.js"
+import { type Claim, keyOf, type Member, nodeOf } from "../placement/Placement.js"
 import * as Commits from "./Commits.js"
 import { isImporter } from "./Imports.js"
 import * as Lanes from "./Lanes.js"
-import type { Claim, View, Write } from "./Rows.js"
-import { type Config, type Member, nodeOf, type Out, type State, withOwned } from "./Types.js"
-
-/** FNV-1a of the UTF-16 code units, with the final mix of MurmurHash3. Stored data depend on it. */
-export const hash = (text: string, seed = 0): number => {
-  let h = 0x811c9dc5 ^ Math.imul(seed, 0x9e3779b1)
-  for (let i = 0; i < text.length; i++) h = Math.imul(h ^ text.charCodeAt(i), 0x01000193)
-  h = Math.imul(h ^ h >>> 16, 0x85ebca6b)
-  h = Math.imul(h ^ h >>> 13, 0xc2b2ae35)
-  return (h ^ h >>> 16) >>> 0
-}
-
-/** Returns the key of a member's row. */
-const keyOf = (id: string): string =>
-  encodeURIComponent(nodeOf(id).slice(0, 80).toWellFormed()) + `/${hash(nodeOf(id))}`
+import type { View, Write } from "./Rows.js"
+import { type Config, type Out, type State, withOwned } from "./Types.js"
 
 /** Returns the members that take partitions. */
 const candidatesOf = <V>({ id, members, phase }: State<V>): ReadonlyArray<string> =>
@@ -33,25 +14,15 @@ const candidatesOf = <V>({ id, members, phase }: State<V>): ReadonlyArray<string
     .filter((member) => !member.isLeaving && (member.id !== id || phase === "member"))
     .map((member) => member.id)
 
-/** Returns the member at which a partition belongs, or "". */
-const homeOf = <V>({ affinity }: Config<V>, candidates: ReadonlyArray<string>, partition: number): string => {
-  let home = ""
-  let highest = -1
-  for (const id of candidates) {
-    const weight = 2 ** 32 * (affinity?.(id, partition) ?? 0) + hash(nodeOf(id), partition)
-    if (weight > highest || (weight === highest && id < home)) [home, highest] = [id, weight]
-  }
-  return home
-}
-
 const claimsOf = <V>(config: Config<V>, state: State<V>): ReadonlyArray<Claim> => {
   const candidates = candidatesOf(state)
   const members = new Set(Array.from(state.members, ([, member]) => member.id))
-  return state.routes.flatMap(({ epoch, owner }, partition): ReadonlyArray<Claim> => {
-    if (owner === state.id ? state.owned[partition]?.phase !== "closed" : members.has(owner)) return []
-    if (isImporter(owner)) return []
-    const home = homeOf(config, candidates, partition)
-    return owner === state.id || home === state.id ? [{ partition, epoch, owner: home }] : []
+  return Placement.claimsOf({
+    id: state.id,
+    routes: state.routes,
+    isPresent: (owner) => members.has(owner) || isImporter(owner),
+    isReleased: (partition) => state.owned[partition]?.phase === "closed",
+    homeOf: (partition) => Placement.homeOf(candidates, partition, config.affinity)
   })
 }
 
@@ -81,10 +52,7 @@ const membersOf = <V>(config: Config<V>, state: State<V>, view: View<V>): Persis
   PersistentMap.from(view.members.flatMap(([key, value]): ReadonlyArray<readonly [string, Member]> => {
     const stored = config.decode(value)
     if (stored._tag !== "Member") return []
-    const { beat, id, isLeaving } = stored
-    const known = state.members.get(key)
-    const rounds = known?.id === id && known.beat === beat ? known.silence + (state.isBeat ? 1 : 0) : 0
-    return [[key, { id, beat, isLeaving, silence: Math.min(rounds, config.lostAfterRounds) }]]
+    return [[key, Placement.heard(state.members.get(key), stored, state.isBeat, config.lostAfterRounds)]]
   }))
 
 /** Opens, drains and closes partitions as the routes and the members require. */
@@ -98,7 +66,7 @@ export const follow = <V>(config: Config<V>, before: State<V>, out: Out<V>): Sta
       owned = undefined
     }
     if (owner !== state.id) continue
-    const isHome = homeOf(config, candidates, partition) === state.id
+    const isHome = Placement.homeOf(candidates, partition, config.affinity) === state.id
     if (owned === undefined) {
       state = withOwned(state, Commits.blank(partition, epoch, isHome ? "loading" : "closed"))
       if (isHome) out.send(config.store, { _tag: "Load", partition, epoch })

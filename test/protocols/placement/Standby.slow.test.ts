@@ -1,4 +1,4 @@
-import { preferredTo } from "synod/protocols/durable-actors/Standby"
+import { preferredTo } from "synod/protocols/placement/Standby"
 import { expect, it } from "vitest"
 
 const ids = ["a", "b", "c"]

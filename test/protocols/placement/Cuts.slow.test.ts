@@ -1,4 +1,4 @@
-import { areCut, shouldServe } from "synod/protocols/durable-actors/Cuts"
+import { areCut, shouldServe } from "synod/protocols/placement/Cuts"
 import { expect, it } from "vitest"
 
 const ids = ["a", "b", "c", "d"]

@@ -1,0 +1,131 @@
+/**
+ * Leases on partitions, for work that no epoch can fence, such as an actor in memory. `Placement` says where that work
+ * should be, and the leases say where it may still be.
+ *
+ * In each round a host writes a new row that names its partitions, and deletes its earlier ones. The row lasts for
+ * `duration` from the start of that round by the clock of its holder, and for `duration + grace` by the clock of each
+ * other host from when that has first read it. So a holder that is cut off has `grace` to end its work.
+ *
+ * Guarantee: if a host `covers` a partition in a round, `holders` names each other host whose lease on it is from an
+ * earlier epoch and is still valid.
+ * Model: clocks run at about the same rate. A round may take effect late, and need not read what a concurrent one writes.
+ *
+ * No key is written twice. So a late round cannot delete a row that is in use, and a row never changes.
+ */
+import { nodeOf } from "./Placement.js"
+
+const prefix = "#lease/"
+
+/** A longer name is left out of the key. Others can then only wait for the end of the lease. */
+const maxNameLength = 600
+
+export interface Times {
+  readonly duration: number
+  readonly grace: number
+}
+
+export interface Round {
+  readonly beganAt: number
+  /** The key of the new row, unless the host has no partition. */
+  readonly written: string | undefined
+  readonly deleted: ReadonlyArray<string>
+  readonly partitions: ReadonlySet<number>
+  /** The partitions of a row that was in the store before this round began. */
+  readonly covered: ReadonlySet<number>
+}
+
+interface Row {
+  readonly holder: string
+  /** A hexadecimal digit for each four partitions. */
+  readonly digits: string
+  readonly expiresAt: number
+}
+
+/** Returns the name by which other hosts know the leases of this one. `nodeOf` reads it. */
+export const holderOf = (id: string): string => {
+  const node = nodeOf(id)
+  const fits = node.isWellFormed() && encodeURIComponent(node).length <= maxNameLength
+  return `${Number.parseInt(id)}:${fits ? node : ""}`
+}
+
+export class Leases {
+  /** The end of this host's lease. */
+  validUntil = -Infinity
+  private serial = 0
+  /** The partitions of the last row that has reached the store, and of each that was sent since. */
+  private covered: ReadonlySet<number> = new Set()
+  /** The rows of this host that may be in the store. */
+  private own = new Set<string>()
+  /** The rows of other hosts in the last view, and the time at which its round began. */
+  private rows = new Map<string, Row>()
+  private readAt = -Infinity
+
+  constructor(private readonly holder: string, private readonly times: Times) {}
+
+  /** True if the store has no row of this host. */
+  get isReleased(): boolean {
+    return this.own.size === 0
+  }
+
+  begin(now: number, partitions: ReadonlySet<number>): Round {
+    const expired = [...this.rows].filter(([, row]) => this.isExpired(row)).map(([key]) => key)
+    const deleted = [...this.own, ...expired]
+    const written = partitions.size === 0
+      ? undefined
+      : `${prefix}${this.serial++}/${digitsOf(partitions)}/${encodeURIComponent(this.holder)}`
+
+    // the next view shows the rows that failed rounds have left
+    if (written !== undefined && this.own.size < 8) this.own.add(written)
+    this.covered = this.covered.intersection(partitions)
+    return { beganAt: now, written, deleted, partitions, covered: this.covered }
+  }
+
+  /** Takes the view of the latest round. Returns the partitions that it `covers`: none, if the lease has had a gap. */
+  end(now: number, round: Round, keys: Iterable<string>): ReadonlySet<number> {
+    const known = this.rows
+    this.rows = new Map()
+    this.own = new Set()
+    for (const key of keys) {
+      const row = known.get(key) ?? this.parse(key, now)
+      if (row?.holder === this.holder) this.own.add(key)
+      else if (row !== undefined) this.rows.set(key, row)
+    }
+
+    const isSeamless = now < this.validUntil
+    this.readAt = round.beganAt
+    this.validUntil = round.beganAt + this.times.duration
+    this.covered = round.partitions
+    return isSeamless ? round.covered : new Set()
+  }
+
+  /** Returns the other hosts that had a lease on a partition in the last view. */
+  holders(partition: number): ReadonlySet<string> {
+    const valid = this.rows.values().filter((row) => !this.isExpired(row) && has(row.digits, partition))
+    return new Set(valid.map(({ holder }) => holder))
+  }
+
+  /** Whether a round that begins now would show that a lease has ended, unless it was renewed. */
+  isExpiryDue(now: number): boolean {
+    return this.rows.values().some((row) => !this.isExpired(row) && now >= row.expiresAt)
+  }
+
+  /** Only a round that began after the end of a row shows that it has no successor. */
+  private isExpired({ expiresAt }: Row): boolean {
+    return this.readAt >= expiresAt
+  }
+
+  private parse(key: string, now: number): Row | undefined {
+    if (!key.startsWith(prefix)) return undefined
+    const [, , digits = "", holder = ""] = key.split("/")
+    return { holder: decodeURIComponent(holder), digits, expiresAt: now + this.times.duration + this.times.grace }
+  }
+}
+
+const digitsOf = (partitions: ReadonlySet<number>): string => {
+  const digits = Array.from({ length: (Math.max(...partitions) >> 2) + 1 }, () => 0)
+  for (const partition of partitions) digits[partition >> 2]! |= 1 << (partition & 3)
+  return digits.map((digit) => digit.toString(16)).join("")
+}
+
+const has = (digits: string, partition: number): boolean =>
+  (Number.parseInt(digits[partition >> 2] ?? "0", 16) & 1 << (partition & 3)) !== 0

@@ -1,0 +1,306 @@
+/**
+ * A virtual actor in memory. It supervises its cell, as a group would. The mailbox of the cell is also the buffer for the
+ * times without a state, so a message that arrives during `stopping` simply begins the next activation.
+ *
+ * ```
+ * waiting -> starting (`initial`) -> running -> stopping (`stopping`, finalizers) -> ended
+ *    ^-------------------------------------------- if messages wait
+ * ```
+ * It is `waiting` for as long as another node may still run the same id.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import type { Reason } from "../../actor/DeathWatch.js"
+import { ownerOf, startFiber, withActor } from "../../actor/internal/actorFiber.js"
+import type { Cell, GroupLifecycle } from "../../actor/internal/Cell.js"
+import type { Runnable } from "../../actor/internal/DispatchLoop.js"
+import { Ask, Note } from "../../actor/internal/Envelope.js"
+import { type AnyFiber, ended, fork, interrupt } from "../../actor/internal/fiber.js"
+import { lifted } from "../../actor/internal/generators.js"
+import { abandon, endBeforeRestart, finish, stopAll } from "../../actor/internal/Lifecycle.js"
+import { SelfImpl } from "../../actor/internal/SelfImpl.js"
+import { BUSY, GATED, IDLE, READY } from "../../actor/internal/Status.js"
+import type { ActorRef, Tagged } from "../../actor/internal/types.js"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
+import * as Standstill from "../../time/Standstill.js"
+import type { Kind, Sleeper } from "./Kind.js"
+import { idIn } from "./paths.js"
+import type { Site } from "./Site.js"
+
+const lost: Reason = { _tag: "NodeLost" }
+
+/** How long an activation that has to move waits for the results of its `pipe`s. */
+const pipeMillis = 5_000
+
+/** The number of messages that the activations of a tenure may tell without waiting while they move. */
+const maxExcess = 65_536
+
+/** The tenure to which an activation belongs. */
+export interface Home {
+  readonly site: Site
+  readonly phase: "pending" | "open" | "closing" | "sealed" | "lost"
+  /** The time after which no code of the user may run any more. It is finite once the tenure is lost. */
+  readonly cutoff: number
+  /** Counts the messages that have exceeded a capacity. */
+  excess: number
+  /** Starts an activation as soon as no other node can run its id. */
+  admit(activation: Activation): void
+  onEnded(activation: Activation): void
+  refOf(path: string): ActorRef<never>
+}
+
+/**
+ * Whether the running code belongs to an activation that is moving. It must not wait for room: the mailbox that it sends to
+ * may be that of an id which waits for this one to end.
+ */
+export const mayExceed = (): boolean => {
+  const fiber = Fiber.getCurrent()
+  const group = fiber && ownerOf(fiber)?.group
+  return group instanceof Activation && group.home.phase !== "open" && group.home.excess++ < maxExcess
+}
+
+class VirtualSelf extends SelfImpl {
+  pipes = 0
+
+  constructor(private readonly activation: Activation) {
+    super(activation.cell)
+  }
+
+  get id(): string {
+    return idIn(this.activation.cell.name)
+  }
+
+  override get ref(): ActorRef<Tagged> {
+    const { cell, home } = this.activation
+    return home.refOf(cell.path) as ActorRef<Tagged> // it also accepts the private messages
+  }
+
+  override pipe<A, E, R>(
+    effect: Effect.Effect<A, E, R>,
+    message: (exit: Exit.Exit<A, E>) => Tagged
+  ): Effect.Effect<void, never, R> {
+    const onResult = (exit: Exit.Exit<A, E>): Tagged => {
+      if (--this.pipes === 0) this.activation.onPipesDone()
+      return message(exit)
+    }
+    return Effect.suspend(() => {
+      this.pipes++
+      return super.pipe(effect, onResult)
+    })
+  }
+}
+
+export class Activation implements GroupLifecycle, Sleeper {
+  phase: "waiting" | "starting" | "running" | "stopping" | "ended" = "waiting"
+  /** Set by each message, and cleared by each sweep. */
+  isUsed = true
+  /** Takes the message of a sender that has waited for room, and comes after the end. */
+  onLateTell: ((message: Tagged) => void) | undefined = undefined
+  private idleSweeps = 0
+  /** Called when the activation has handled its present messages, and has stopped. */
+  private onRetired: (() => void) | undefined = undefined
+  private stoppingFiber: AnyFiber | undefined = undefined
+  private failure: Cause.Cause<unknown> | undefined = undefined
+
+  constructor(readonly home: Home, readonly kind: Kind, readonly hash: number, readonly cell: Cell) {
+    cell.group = this
+    cell.status = GATED
+  }
+
+  private get self(): VirtualSelf {
+    return this.cell.self as VirtualSelf // `makeSelf` has created it
+  }
+
+  private get hasMessages(): boolean {
+    const { extras, mailbox, notes } = this.cell
+    return mailbox.length > notes || (extras !== undefined && extras.senders.length + (extras.backlogs?.size ?? 0) > 0)
+  }
+
+  makeSelf(): VirtualSelf {
+    return new VirtualSelf(this)
+  }
+
+  // ---- starting
+
+  start(): void {
+    const { cell } = this
+    if (this.phase !== "waiting") return
+    this.phase = "starting"
+    cell.alive = true
+    cell.halt = false
+    cell.status = BUSY
+    const begin = cell.system.begin(cell)
+    if (begin !== undefined) {
+      // the failure is caught, because there is no state with which `resume` could go on
+      const onFailure = (cause: Cause.Cause<unknown>): void => {
+        this.failure = cause
+        cell.halt = true
+      }
+      return startFiber(cell, Effect.matchCause(begin, { onFailure, onSuccess: () => this.onStarted() }))
+    }
+    this.onStarted()
+    cell.status = READY
+    cell.system.dispatch.schedule(cell as Cell & Runnable) // each cell is
+  }
+
+  private onStarted(): void {
+    this.phase = "running"
+    this.idleSweeps = 0
+    if (this.onRetired !== undefined || this.home.phase === "sealed") this.mark()
+  }
+
+  // ---- deciding to stop
+
+  sweep(idleSweeps: number): void {
+    if (this.isUsed || !this.isIdle()) this.idleSweeps = 0
+    else if (++this.idleSweeps >= idleSweeps) this.home.site.enqueue(() => this.sleep())
+    this.isUsed = false
+  }
+
+  private sleep(): void {
+    if (!this.isUsed && this.isIdle()) this.cell.leave()
+  }
+
+  /** Whether it would lose nothing but its state and its repeating timers. */
+  private isIdle(): boolean {
+    const { children, extras, status } = this.cell
+    if (this.phase !== "running" || status !== IDLE || this.self.isWaiting) return false
+    if (extras !== undefined && extras.owed.size + extras.stash.length > 0) return false
+    return children?.inStartOrder().some(({ definition }) => definition.name === "stream") !== true
+  }
+
+  /** Stops it when it has handled the messages that wait now. In a sealed tenure that includes those of waiting senders. */
+  retire(onRetired?: () => void): void {
+    if (this.phase === "ended") return onRetired?.()
+    this.onRetired ??= onRetired
+    if (this.phase === "running") this.mark()
+  }
+
+  /** Puts a marker behind the waiting messages. */
+  private mark(isImpatient = false): void {
+    const { cell, self } = this
+    const onMarker = (): undefined => {
+      if (this.phase !== "running" || cell.self !== self) return
+      if (this.home.phase === "sealed" && this.hasMessages) this.mark(isImpatient)
+      else if (self.pipes === 0 || isImpatient) cell.leave()
+      else this.home.site.after(pipeMillis, () => cell.self === self && this.mark(true))
+    }
+    cell.note(new Note(onMarker))
+  }
+
+  onPipesDone(): void {
+    if (this.onRetired !== undefined || this.home.phase === "sealed") this.mark()
+  }
+
+  /** Ends it at once, because its tenure is lost. Until the cutoff, `stopping` may still run. */
+  abort(): void {
+    const { cell, phase } = this
+    if (phase === "waiting") return finish(cell, lost)
+    if (phase !== "starting" && phase !== "running") return
+    if (cell.status === BUSY && cell.alive && cell.fiber !== undefined) interrupt(cell.fiber)
+    cell.leave()
+  }
+
+  /** Ends what still runs at the cutoff. */
+  cutOff(): void {
+    const { cell, stoppingFiber } = this
+    if (cell.children !== undefined) fork(cell.inherited, abandon(cell.children))
+    if (stoppingFiber !== undefined) interrupt(stoppingFiber)
+  }
+
+  // ---- stopping
+
+  /** So `self.stop()` ends the instance, and leaves the mailbox to this class. */
+  restartsAfter(): boolean {
+    return true
+  }
+
+  onDrain(): void {}
+
+  onExit(cell: Cell, given: Reason): void {
+    const { failure, home } = this
+    const hasState = this.phase === "running"
+    const reason: Reason = failure !== undefined
+      ? { _tag: "Failed", cause: failure }
+      : home.phase === "lost" && given._tag !== "Failed"
+      ? lost
+      : given
+    this.phase = "stopping"
+    cell.status = GATED
+
+    const exit = reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void
+    const ending = Effect.andThen(
+      hasState ? this.runStopping(reason) : Effect.void,
+      endBeforeRestart(cell, exit, reason)
+    )
+    fork(cell.inherited, Effect.map(ending, () => this.onStopped(reason, hasState)))
+  }
+
+  /** Stops the children, and then runs `stopping`. Unlike for a plain actor, an interrupted one is awaited. */
+  private runStopping(reason: Reason): Effect.Effect<void> {
+    const { cell, cell: { children, options: { shutdownMillis } }, home, kind: { declared: { stopping } } } = this
+    const stopChildren = children === undefined
+      ? Effect.void
+      : stopAll(children, shutdownMillis, children.independence())
+    if (stopping === undefined) return stopChildren
+
+    return Effect.flatMap(stopChildren, () => {
+      // a process that was frozen would save a state that its successor has since changed
+      if (home.site.system.now() >= home.cutoff) return Effect.void
+      const run = Effect.suspend(() =>
+        lifted(stopping(cell.state as never, reason, cell.self as never)) as Effect.Effect<void>
+      )
+      const logged = Effect.catchCause(
+        withActor(cell, cell.instanceScope(), run) as Effect.Effect<void>,
+        (cause) => ObservedLog.warning(`stopping of ${cell.path} failed`, cause)
+      )
+      const fiber = this.stoppingFiber = fork(cell.inherited, logged)
+      if (fiber.pollUnsafe() !== undefined) return Effect.void
+
+      const late = Effect.flatMap(Standstill.lastDeadline(shutdownMillis), () => {
+        interrupt(fiber)
+        const warning = `stopping of ${cell.path} did not end within its \`shutdown\` of ${shutdownMillis} ms`
+        return Effect.andThen(ObservedLog.warning(warning), Effect.never)
+      })
+      return Effect.raceFirst(ended(fiber), late)
+    })
+  }
+
+  private onStopped(reason: Reason, hasState: boolean): void {
+    const { cell, home, onRetired } = this
+    this.stoppingFiber = this.onRetired = cell.state = undefined
+    const hasStash = (cell.extras?.stash.length ?? 0) > 0
+    const isMoving = home.phase === "sealed"
+    if (hasState && home.phase !== "lost" && (this.hasMessages || (hasStash && !isMoving && onRetired === undefined))) {
+      this.phase = "waiting"
+      const cause = reason._tag === "Failed" ? reason.cause : undefined
+      cell.system.event({ _tag: "Restarted", address: cell.address, life: ++cell.instance, cause })
+      home.admit(this)
+    } else {
+      // what a stashed message waits for will arrive at the next activation
+      const stash = hasState && hasStash && home.phase !== "lost" ? cell.extras!.stash.splice(0) : []
+      finish(cell, reason)
+      for (const entry of stash) this.passOn(entry)
+    }
+    onRetired?.()
+  }
+
+  private passOn(entry: Tagged): void {
+    const ref = this.home.refOf(this.cell.path) as Cell // they have the same methods
+    if (!(entry instanceof Ask)) return void ref.tell(entry)
+    entry.stashed = false
+    entry.place = undefined
+    ref.ask(entry)
+  }
+
+  gone(cell: Cell): void {
+    const { onLateTell, onRetired } = this
+    this.phase = "ended"
+    this.onRetired = undefined
+    if (onLateTell !== undefined) Object.assign(cell, { tell: onLateTell })
+    this.home.onEnded(this)
+    onRetired?.()
+  }
+}

@@ -1,0 +1,275 @@
+/**
+ * The way from this node to the virtual actors of one partition. Messages pass while the owner has it open. Otherwise they
+ * wait here, in one queue for each id, and leave in order when the next owner has opened it. `Tenure` is the other side.
+ *
+ * A `tell` waits at a full queue, except if the owner is lost. So a move loses nothing, and a dead node holds up no sender.
+ */
+import * as Effect from "effect/Effect"
+import { Ask } from "../../actor/internal/Envelope.js"
+import { type Obstacle, overflow, unreachable } from "../../actor/internal/remote/Obstacle.js"
+import { Ring } from "../../actor/internal/Ring.js"
+import { arrived, spanOf } from "../../actor/internal/Tracing.js"
+import type { Tagged, Verdict } from "../../actor/internal/types.js"
+import type { NodeId } from "../../core/NodeId.js"
+import * as Microtask from "../../fibers/Microtask.js"
+import { nodeOf, type Ownership } from "../../protocols/placement/Placement.js"
+import type { Activation } from "./Activation.js"
+import type { Kind } from "./Kind.js"
+import type { Site } from "./Site.js"
+
+/** The maximum number of messages that wait at all gates of a node, and the time for which they do. */
+const maxHeld = 100_000
+const maxHoldMillis = 60_000
+
+/** The tenure of this node, as a ref uses it. */
+export interface Local {
+  activationOf(kind: Kind, path: string, hash: number): Activation | Obstacle
+}
+
+/** The permission of an owner to send to it. */
+export interface Passage {
+  readonly node: NodeId
+  readonly epoch: number
+  /** Set if the owner is this node. */
+  readonly tenure: Local | undefined
+  /** False while earlier messages still wait, and after it was withdrawn. */
+  isOpen: boolean
+}
+
+/** What a gate needs of a `VirtualRef`. */
+interface Recipient extends Pick<Activation["cell"], "address" | "options" | "system" | "offer"> {
+  release(passage: Passage, entry: Tagged): void
+}
+
+interface Held {
+  readonly entry: Tagged
+  /** Set while its sender waits for room. */
+  resume: (() => void) | undefined
+}
+
+export const drop = (to: Recipient, entry: Tagged, obstacle: Obstacle): Verdict => {
+  if (!(entry instanceof Ask)) return obstacle.dropTell(to.system, to, entry)
+  if (entry.isWanted()) obstacle.dropAsk(to.system, to, entry)
+  return "dropped"
+}
+
+export class Gate {
+  private route: Ownership = { owner: "", epoch: 0 }
+  private passage: Passage | undefined = undefined
+  private readonly queues = new Map<Recipient, Ring<Held>>()
+  /** When the first message began to wait, or the last one left. */
+  private movedAt = 0
+  /** Whether the present owner has ever opened it. */
+  private hasOpened = false
+
+  constructor(readonly site: Site, private readonly partition: number) {}
+
+  get isHolding(): boolean {
+    return this.queues.size > 0
+  }
+
+  private get owner(): NodeId {
+    return nodeOf(this.route.owner)
+  }
+
+  /** A new connection needs some time. */
+  private get isOwnerLost(): boolean {
+    const { owner, site } = this
+    if (owner === "" || site.reaches(owner)) return false
+    return this.hasOpened || (this.isHolding && site.system.now() - this.movedAt >= site.lostAfter)
+  }
+
+  /** Returns the passage if a message can use it now. */
+  openPassage(): Passage | undefined {
+    const { passage } = this
+    if (passage?.isOpen !== true) return undefined
+    if (passage.tenure !== undefined || this.site.linkTo(passage.node) !== undefined) return passage
+    this.close()
+    return undefined
+  }
+
+  // ---- the messages of senders
+
+  /** Lets an ask or a message wait, unless its queue is full. */
+  hold(to: Recipient, entry: Tagged): Verdict {
+    if (this.site.phase === "ended") return drop(to, entry, unreachable)
+    if (this.isFull(to)) {
+      const oldest = to.options.mailbox.overflow === "drop-oldest" ? this.queues.get(to)?.shift() : undefined
+      this.overflow(to, oldest?.entry ?? entry)
+      if (oldest === undefined) return "dropped"
+      this.site.heldCount--
+    }
+    this.add(to, entry)
+    return "enqueued"
+  }
+
+  /** Like `hold`. Returns an Effect if the sender has to wait. */
+  offer(to: Recipient, message: Tagged): Effect.Effect<void> | undefined {
+    const mayWait = () => to.options.mailbox.overflow === "suspend" && this.isFull(to) && !this.isOwnerLost
+    if (this.site.phase === "ended" || !mayWait()) return void this.hold(to, message)
+    return Microtask.callback<void>((resume) => {
+      // Effect may have run other fibers in between
+      if (this.passage?.isOpen === true || !mayWait()) {
+        return resume(Effect.suspend(() => to.offer(message) ?? Effect.void))
+      }
+      const held = this.add(to, message, () => resume(Effect.void))
+      return Effect.sync(() => this.remove(to, (other) => other === held))
+    })
+  }
+
+  /** Lets an entry wait, also in a full queue. */
+  add(to: Recipient, entry: Tagged, resume?: () => void): Held {
+    const { queues, site } = this
+    const message = entry instanceof Ask ? entry.message : entry
+    if (site.system.isTraced) arrived(message, spanOf(message))
+    if (entry instanceof Ask && entry.deadline < Infinity) entry.deadlines.add(entry)
+
+    const held = { entry, resume }
+    const isFirst = queues.size === 0
+    queues.getOrInsertComputed(to, () => new Ring()).push(held)
+    site.heldCount++
+    if (isFirst) {
+      this.movedAt = site.system.now()
+      this.advance()
+      site.onWait()
+    }
+    return held
+  }
+
+  private isFull(to: Recipient): boolean {
+    return this.site.heldCount >= maxHeld || (this.queues.get(to)?.length ?? 0) >= to.options.mailbox.capacity
+  }
+
+  private overflow(to: Recipient, entry: Tagged): void {
+    this.site.warn("overflow", `too many messages wait for ${to.address.path}, so some are dead letters. ${this.cause}`)
+    drop(to, entry, overflow)
+  }
+
+  private remove(to: Recipient, isRemoved: (held: Held) => boolean): void {
+    const queue = this.queues.get(to)
+    if (queue === undefined) return
+    const before = queue.length
+    queue.retain((held) => !isRemoved(held))
+    this.site.heldCount -= before - queue.length
+    if (queue.length === 0) this.queues.delete(to)
+  }
+
+  // ---- the owner
+
+  follow(route: Ownership): void {
+    if (route.epoch === this.route.epoch) return void this.openPassage()
+    this.close()
+    this.route = route
+    this.hasOpened = false
+    this.advance()
+  }
+
+  onOpened(epoch: number, tenure: Local | undefined): void {
+    if (epoch !== this.route.epoch || this.passage !== undefined) return
+    this.hasOpened = true
+    this.passage = { node: this.owner, epoch, tenure, isOpen: false }
+    this.flush(this.passage)
+  }
+
+  onClose(from: NodeId, epoch: number): void {
+    if (this.passage?.epoch !== epoch) return this.site.send(from, { _tag: "Closed", partition: this.partition, epoch })
+    this.close()
+    this.site.placement.refresh()
+  }
+
+  private close(): void {
+    const { partition, passage, site } = this
+    if (passage === undefined) return
+    this.passage = undefined
+    passage.isOpen = false
+    if (passage.tenure === undefined) site.peerOf(passage.node)?.tells.divert()
+    site.send(passage.node, { _tag: "Closed", partition, epoch: passage.epoch })
+  }
+
+  private advance(): void {
+    const { partition, passage, route: { epoch } } = this
+    if (passage !== undefined) this.flush(passage)
+    else if (this.isHolding) this.site.send(this.owner, { _tag: "Open", partition, epoch })
+  }
+
+  /** Sends what has waited, as far as the connection has room. */
+  private flush(passage: Passage): void {
+    const { queues, site } = this
+    for (const [to, queue] of queues) {
+      while (queue.length > 0) {
+        if (this.passage !== passage) return
+        const link = passage.tenure === undefined ? site.linkTo(passage.node) : "local"
+        if (link === undefined) return this.close()
+        if (link !== "local" && link.isBusy) return link.host.poll(this.resumeFlush)
+
+        const { entry, resume } = queue.shift()!
+        site.heldCount--
+        if (!(entry instanceof Ask) || entry.isWanted()) to.release(passage, entry)
+        resume?.()
+      }
+      queues.delete(to)
+      this.movedAt = site.system.now()
+    }
+    passage.isOpen = this.passage === passage
+    site.changed()
+  }
+
+  private readonly resumeFlush = (): boolean => {
+    if (this.passage?.isOpen === false) this.flush(this.passage)
+    return false
+  }
+
+  // ---- waiting
+
+  /** Repeats the request to the owner, and gives up on what cannot wait any longer. */
+  tick(): void {
+    const { site } = this
+    const waited = site.system.now() - this.movedAt
+    if (waited >= maxHoldMillis || (site.phase === "leaving" && this.route.owner === "")) return this.dropAll()
+    if (waited >= 2 * site.lostAfter) site.warn(`owner ${this.owner}`, `messages are waiting. ${this.cause}`)
+
+    const { isOwnerLost } = this
+    for (const to of this.queues.keys()) {
+      this.remove(to, ({ entry, resume }) => {
+        if (entry instanceof Ask) return !entry.isWanted()
+        if (resume === undefined || !isOwnerLost) return false
+        this.overflow(to, entry)
+        resume()
+        return true
+      })
+    }
+    if (this.passage === undefined) site.placement.refresh()
+    this.advance()
+  }
+
+  dropAll(): void {
+    const { queues, site } = this
+    const all = [...queues]
+    queues.clear()
+    let count = 0
+    for (const [to, queue] of all) {
+      site.heldCount -= queue.length
+      count += queue.length
+      for (const { entry, resume } of queue.toArray()) {
+        drop(to, entry, unreachable)
+        resume?.()
+      }
+    }
+    if (count === 0) return
+    site.warn(
+      "dropped",
+      `waiting messages have become dead letters, first for ${all[0]![0].address.path}. ${this.cause}`
+    )
+    site.changed()
+  }
+
+  /** Why messages wait. */
+  private get cause(): string {
+    const { owner, site } = this
+    if (owner === "") return "No host has taken these actors"
+    if (!site.reaches(owner)) return `Their host ${owner} cannot be reached`
+    return owner === site.system.node
+      ? "This node hosts them, and needs the store to renew its lease"
+      : `Their host ${owner} does not take them. It may not reach the store, or its list may lack virtual actors`
+  }
+}

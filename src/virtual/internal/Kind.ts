@@ -1,0 +1,56 @@
+/** One type of virtual actors at one node: its activations in all partitions, and the timer that lets idle ones sleep. */
+import type { Cell } from "../../actor/internal/Cell.js"
+import type { Children } from "../../actor/internal/Children.js"
+import type { Definition } from "../../actor/internal/types.js"
+import type { Site } from "./Site.js"
+import type { Census, Declared } from "./types.js"
+
+/** An idle actor sleeps after between one and one and a half times its `sleepAfter`. */
+const sweepsPerPeriod = 4
+
+/** What a sweep needs of an activation. */
+export interface Sleeper {
+  /** Lets it sleep if no sweep has found it in use for this many. */
+  sweep(idleSweeps: number): void
+}
+
+export class Kind {
+  readonly definition: Definition
+  /** The cells of the activations, in one list for each tenure. */
+  readonly lists = new Set<Children<Cell>>()
+  count = 0
+  /** A singleton that has ended does not start by itself before this time. */
+  restsUntil = -Infinity
+  private isSweepDue = false
+
+  constructor(private readonly site: Site, readonly declared: Declared) {
+    const { handlers = {}, initial, messages, name } = declared
+    this.definition = { name, messages, initial, handlers, stopping: undefined, afterBatch: undefined }
+  }
+
+  get census(): Census {
+    let waiting = 0
+    for (const cell of this.cells()) waiting += cell.mailbox.length - cell.notes
+    return { type: this.declared.name, active: this.count, waiting }
+  }
+
+  onActivated(): void {
+    this.count++
+    this.sweepLater()
+  }
+
+  private sweepLater(): void {
+    if (this.isSweepDue || this.count === 0) return
+    this.isSweepDue = true
+    this.site.after(this.declared.sleepMillis / sweepsPerPeriod, () => {
+      this.isSweepDue = false
+      // the group of such a cell is its activation
+      for (const cell of this.cells()) (cell.group as unknown as Sleeper).sweep(sweepsPerPeriod)
+      this.sweepLater()
+    })
+  }
+
+  private cells(): ReadonlyArray<Cell> {
+    return [...this.lists].flatMap((list) => list.inStartOrder())
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * The clean stop of the virtual actors of a node, in three steps.
+ *
+ * 1. `rest`: all activations go to sleep while the node still serves. So `stopping` can use each service, also if the whole
+ *    cluster stops. A message wakes its actor again.
+ * 2. `handOver`: the placement takes the partitions away, and the remaining activations move.
+ * 3. `end`: what is left is cut off.
+ */
+import * as Effect from "effect/Effect"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
+import * as Standstill from "../../time/Standstill.js"
+import type { Host } from "./Host.js"
+
+/** How often the last node lets its actors sleep. They may wake each other forever. */
+const maxRounds = 16
+
+/** The time for `stopping` after the deadline of a stop, and for the finalizers of activations that were cut off. */
+const lastMillis = 1_000
+
+const within = (millis: number, wait: Effect.Effect<void>): Effect.Effect<void> =>
+  Effect.raceFirst(Effect.interruptible(wait), Effect.interruptible(Standstill.lastDeadline(millis)))
+
+const activationsOf = ({ tenures }: Host) => [...tenures].flatMap(({ activations }) => activations)
+
+/** Without a successor, it goes on until no actor is awake. */
+export const rest = (host: Host, hasSuccessor: boolean, millis: number): Effect.Effect<void> => {
+  const { site } = host
+  const round = (left: number): Effect.Effect<void> =>
+    Effect.suspend(() => {
+      const activations = activationsOf(host)
+      let awake = activations.length
+      if (left === 0 || awake + site.heldCount === 0) return Effect.void
+      const onRetired = (): void => {
+        if (--awake === 0) site.changed()
+      }
+      for (const activation of activations) site.enqueue(() => activation.retire(onRetired))
+      return Effect.andThen(site.until(() => awake + site.heldCount === 0), round(left - 1))
+    })
+  return Effect.suspend(() => {
+    site.phase = "resting"
+    return within(millis, round(hasSuccessor ? 1 : maxRounds))
+  })
+}
+
+/** Waits until the node has no activation, no waiting message and no lease. */
+export const handOver = (host: Host): Effect.Effect<void> => {
+  const { site, tenures } = host
+  const isEmpty = () => tenures.size === 0 && site.heldCount === 0
+  const leave = Effect.suspend(() => {
+    site.phase = "leaving"
+    return site.until(isEmpty)
+  })
+  return Effect.flatMap(leave, () => {
+    if (!host.isReleased) site.placement.refresh()
+    // the node's own program may have sent more meanwhile
+    return site.until(() => isEmpty() && host.isReleased)
+  })
+}
+
+/** `isOrderly` lets `stopping` run. */
+export const end = (host: Host, isOrderly: boolean): Effect.Effect<void> =>
+  Effect.gen(function*() {
+    const { gates, site, site: { system }, tenures } = host
+    if (site.phase === "ended") return
+    site.phase = "leaving"
+    const [first] = activationsOf(host)
+    const before = system.counters.deadLetters
+
+    const cutoff = isOrderly ? Math.min(host.cutoff, system.now() + lastMillis) : -Infinity
+    for (const tenure of tenures) tenure.lose(cutoff)
+    if (isOrderly) yield* within(lastMillis, site.until(() => tenures.size === 0))
+    site.end()
+    for (const tenure of tenures) tenure.lose(-Infinity)
+    for (const gate of gates) gate.dropAll()
+    yield* within(lastMillis, site.until(() => tenures.size === 0))
+
+    if (first === undefined || !isOrderly) return
+    yield* ObservedLog.warning(
+      `virtual actors: the stop has interrupted ${first.cell.path} and any others that were still busy, and has dropped ${
+        system.counters.deadLetters - before
+      } messages. To give them more time, raise handoverTimeout (SYNOD_HANDOVER_TIMEOUT)`
+    )
+  })
