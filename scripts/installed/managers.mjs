@@ -27,7 +27,8 @@ export const withPnpm = async (parent) => {
 const runReadme = async (folder) => {
   const samples = samplesOf(root, ["README.md"])
   writeSamples(folder, samples)
-  equal(lastPrinted(await node(["actor.ts"], folder)), "2")
+  equal(lastPrinted(await node(["actor.ts"], folder)), "42")
+  equal(lastPrinted(await node(["player.ts"], folder)), "3")
   equal(lastPrinted(await node(["bank.ts"], folder)), "5")
   const tests = writeSamples(folder, samples.filter(isTest).map(({ code, name }) => ({ code, name: `${name}.test` })))
   match(await runTests(folder, ...tests), new RegExp(`Test Files +${tests.length} passed`))
