@@ -151,7 +151,7 @@ export const make = maker(false) as unknown as Make<Options, ById> // the parame
 export const singleton = maker(true) as unknown as Make<SingletonOptions, Singleton> // as for `make`
 
 /**
- * Returns the ref of an id, or of a singleton. It starts nothing. The ref is valid for ever and at each node, so it can be sent
+ * Returns the ref of an id, or of a singleton. It starts nothing. The ref is valid forever and at each node, so it can be sent
  * in messages and stored. Dies if the node does not list the type.
  *
  * @since 0.10.0
