@@ -20,6 +20,7 @@ export const fiberParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   yieldNow: ["function"],
   interruptible: ["boolean"],
   _stack: ["array"],
+  _observers: ["undefined", "array"],
   _children: ["undefined", "object"],
   _asyncContext: ["undefined", "object"],
   _running: ["boolean"],

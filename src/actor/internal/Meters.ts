@@ -28,6 +28,8 @@ export interface Reading {
 }
 
 export class Meter {
+  /** The wrappers of the tables that many actors share. */
+  readonly sharedTables = new WeakMap<Table, Table>()
   private messages = 0
   private samples = 0
   private seconds: Array<number> = []
@@ -110,7 +112,9 @@ export class Meters {
   /** The handlers of a proxy only pass messages on to its thread, so their time says nothing. */
   wrap(cell: Cell, table: Table): Table {
     const meter = this.of(cell)
-    return meter === undefined || threaded.has(cell.definition) ? table : new MeteredTable(table, meter)
+    if (meter === undefined || threaded.has(cell.definition)) return table
+    if (typeof cell.definition.handlers === "function") return new MeteredTable(table, meter)
+    return meter.sharedTables.getOrInsertComputed(table, () => new MeteredTable(table, meter))
   }
 }
 

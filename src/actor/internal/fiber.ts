@@ -36,7 +36,10 @@ export const makeFiber = (
   onExit: (exit: AnyExit) => void
 ): AnyFiber => {
   const fiber = new Class(refs)
-  fiber.addObserver(onExit)
+  const observed = fiber as { _observers?: ReadonlyArray<typeof onExit> | undefined } // `effectVersion.ts` checks this part
+  // `addObserver` would reserve room for 17 observers, which is a twentieth of an idle actor
+  if (observed._observers === undefined) observed._observers = [onExit]
+  else fiber.addObserver(onExit)
   return fiber
 }
 
