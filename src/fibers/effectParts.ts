@@ -44,7 +44,7 @@ export const generatorParts: Readonly<Record<string, ReadonlyArray<string>>> = {
   initial: ["undefined"]
 }
 
-/** Returns the operation to which `Effect.gen` evaluates without a fiber, or an empty object if there is none. */
+/** Returns the operation to which `Effect.gen` evaluates without a fiber. It is an empty object if that would need a fiber. */
 export const generatorFrame = (): object => {
   const program = Effect.gen(function*() {}) as { readonly "~effect/Effect/evaluate"?: () => object }
   const isSuspended = Object.getPrototypeOf(program) === Object.getPrototypeOf(Effect.suspend(() => Effect.void))
