@@ -20,7 +20,7 @@
 import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import * as Inspectable from "effect/Inspectable"
-import type { Address, Reason } from "./DeathWatch.js"
+import type { Address, Reason, Terminated } from "./DeathWatch.js"
 
 /** What each error of an ask says about its request. */
 interface Unanswered {
@@ -95,6 +95,25 @@ export class MailboxFull extends Data.TaggedError("MailboxFull")<Unanswered & { 
 }
 
 /**
+ * An actor has terminated without having been stopped, or a group or a pool has given up. `cause` is the error of the
+ * crash. In a tree, that may be the `ActorFailed` of a group further down.
+ *
+ * @since 0.10.0
+ * @category errors
+ */
+export class ActorFailed extends Data.TaggedError("ActorFailed")<Terminated & { readonly cause: unknown }> {
+  constructor({ address, reason }: Terminated) {
+    super({ address, reason, cause: reason._tag === "Failed" ? Cause.squash(reason.cause) : undefined })
+  }
+
+  override get message(): string {
+    const { address: { path }, cause, reason } = this
+    if (reason._tag !== "Failed") return `${path} has ended (${reason._tag})`
+    return `${path} has failed: ${cause instanceof Error ? cause.message : Inspectable.toStringUnknown(cause, 0)}`
+  }
+}
+
+/**
  * The message was not stashed, because the mailbox and the stash together contain as many messages as the mailbox
  * allows.
  *
@@ -139,7 +158,8 @@ const spawnProblems: Record<SpawnError["reason"], string> = {
 
 /**
  * The defect of an ask or a tell that could never end, because its receiver waits, directly or through other actors, for
- * the sender. Each actor of the cycle waits for an answer, for room in a mailbox, or for a `spawn`. `chain` begins and ends
+ * the sender. Each actor of the cycle waits for an answer, for room in a mailbox, or for a `spawn`. It is also the
+ * defect of an `await` or a `join` of an actor whose termination waits for the caller. `chain` begins and ends
  * with the actor that came last. A cycle is detected only if each actor waits in the fiber of its own handler.
  *
  * @since 0.1.0
@@ -148,6 +168,6 @@ const spawnProblems: Record<SpawnError["reason"], string> = {
 export class AskCycle extends Data.TaggedError("AskCycle")<{ readonly chain: ReadonlyArray<Address> }> {
   override get message(): string {
     return `actors wait for each other: ${this.chain.map((address) => address.path).join(" -> ")}. ` +
-      "Let one of them ask or tell in `self.pipe`, or give a full mailbox more room or a policy that drops messages"
+      "Let one of them wait in `self.pipe` or use `self.watch`, or give a full mailbox more room or a policy that drops messages"
   }
 }

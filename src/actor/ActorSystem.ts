@@ -9,21 +9,26 @@ import type { ConfigError } from "effect/Config"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type * as Scope from "effect/Scope"
 import * as NodeId from "../core/NodeId.js"
 import { configured } from "../network/internal/config.js"
 import type { Network, NetworkJoinError } from "../network/Network.js"
-import type { SpawnError } from "./ActorError.js"
+import { ActorFailed, type SpawnError } from "./ActorError.js"
 import type { Terminated } from "./DeathWatch.js"
+import type { Cell } from "./internal/Cell.js"
+import { endProgramOnFailure } from "./internal/escalation.js"
 import { type LocalOptions, makeLocal } from "./internal/localSystem.js"
-import { join } from "./internal/remote/Remote.js"
+import * as Remote from "./internal/remote/Remote.js"
 import { millisOf } from "./internal/SelfImpl.js"
+import { spawnTree, withScope } from "./internal/spawnTree.js"
+import { systemBehind } from "./internal/SystemImpl.js"
 import {
   type ActorRef,
   ActorSystem,
+  type AnySpec,
   type Behavior,
   type ChildrenContext,
   type ChildrenError,
-  type ChildSpec,
   type Group,
   type GroupRef,
   type SpawnOptions
@@ -41,8 +46,8 @@ export {
 } from "./internal/types.js"
 
 /**
- * Starts an actor in the system from the context. Fails with `SpawnError`, or with the failure of the behaviour's
- * `initial`.
+ * Starts an actor at the root of the system from the context, also inside another actor. Fails with `SpawnError`, or with
+ * the failure of the behaviour's `initial`.
  *
  * @example
  * ```ts
@@ -69,8 +74,26 @@ export const spawn = <M, E, R>(
   Effect.flatMap(ActorSystem, (system) => system.spawn(behavior, options))
 
 /**
+ * Like `spawn`, and stops the actor when the Scope closes.
+ *
+ * @since 0.10.0
+ * @category running
+ */
+export const spawnScoped = <M, E, R>(
+  behavior: Behavior<M, E, R>,
+  options?: SpawnOptions
+): Effect.Effect<ActorRef<M>, E | SpawnError, R | ActorSystem | Scope.Scope> =>
+  Effect.flatMap(
+    Effect.map(ActorSystem, systemBehind),
+    (system) => withScope(system, (prepare) => system.spawn(undefined, behavior, options, prepare))
+  )
+
+/**
  * Starts a group in the system from the context. Fails with `SpawnError`, or with the failure of a child's `initial`.
  * Then no child is left running.
+ *
+ * Inside an actor, the group is a child of that actor: it ends with it, and crashes it if it gives up. Elsewhere, a group
+ * that gives up only terminates. `supervise` also ends the program.
  *
  * @example
  * ```ts
@@ -94,7 +117,7 @@ export const spawn = <M, E, R>(
  * @since 0.1.0
  * @category running
  */
-export const spawnGroup = <const Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>>(
+export const spawnGroup = <const Children extends ReadonlyArray<AnySpec>>(
   group: Group<Children>,
   options?: { readonly name?: string | undefined }
 ): Effect.Effect<
@@ -104,6 +127,45 @@ export const spawnGroup = <const Children extends ReadonlyArray<ChildSpec<string
 > => Effect.flatMap(ActorSystem, (system) => system.spawnGroup(group, options))
 
 /**
+ * Starts the root of a tree of supervisors, and stops it when the Scope closes. If the root gives up, the program ends: the
+ * calling fiber is interrupted, and the Scope dies with `ActorFailed`. If that fiber has ended by then, as after
+ * `Layer.merge` or in a `ManagedRuntime`, the error becomes an uncaught exception. Inside an actor, it crashes that actor.
+ *
+ * @example
+ * ```ts
+ * import { Effect, Layer } from "effect"
+ * import { Actor, ActorSystem, Router, Supervision } from "synod"
+ *
+ * const Worker = Actor.make("Worker", { messages: [], initial: () => 0 }).on({})
+ * const App = Supervision.group({
+ *   strategy: "one-for-one",
+ *   children: [{ id: "workers", behavior: Router.poolOf(Worker, { size: 4, strategy: "round-robin" }) }]
+ * })
+ * const main = Layer.effectDiscard(ActorSystem.supervise(App)).pipe(Layer.provide(ActorSystem.layerLocal()))
+ * const program = Layer.launch(main) // runs until the root gives up
+ * ```
+ *
+ * @since 0.10.0
+ * @category running
+ */
+export const supervise = <const Children extends ReadonlyArray<AnySpec>>(
+  group: Group<Children>,
+  options?: { readonly name?: string | undefined }
+): Effect.Effect<
+  GroupRef<Children>,
+  SpawnError | ChildrenError<Children>,
+  ChildrenContext<Children> | ActorSystem | Scope.Scope
+> =>
+  Effect.gen(function*() {
+    const system = systemBehind(yield* ActorSystem)
+    const spawn = spawnTree<GroupRef<Children>, SpawnError | ChildrenError<Children>, ChildrenContext<Children>>
+    const tree = yield* withScope(system, (prepare) => spawn(system, group, options?.name, prepare))
+    const root = tree.ref as Cell // the cell is the ref (see ActorRef.ts)
+    if (root.parent === undefined) yield* endProgramOnFailure(root)
+    return tree
+  })
+
+/**
  * Stops an actor and waits until it has terminated. The actor rejects new messages and handles the waiting
  * ones (see `SpawnOptions.drain`). Its children stop in reverse start order; the routees of a pool, and more than
  * 16 children with one behaviour, stop concurrently. Then `stopping` and the finalizers run.
@@ -111,6 +173,8 @@ export const spawnGroup = <const Children extends ReadonlyArray<ChildSpec<string
  * `within` limits the time of the handlers only; a handler that takes longer is interrupted. It defaults to the actor's
  * `shutdown`. The children together, `stopping`, and the finalizers each have the actor's `shutdown`. For a pool,
  * `within` is the time of the handlers of its routees.
+ *
+ * If the termination has to wait for the caller, as when an actor stops itself or its parent, `stop` returns at once.
  *
  * @example
  * ```ts
@@ -138,7 +202,8 @@ export const stop = (
 ): Effect.Effect<void, never, ActorSystem> => Effect.flatMap(ActorSystem, (system) => system.stop(ref, options))
 
 /**
- * Waits until an actor has terminated, and returns the notification.
+ * Waits until an actor has terminated, and returns the notification. Dies with `AskCycle` if the termination has to wait
+ * for the caller, as when a handler awaits its own actor or its parent.
  *
  * @example
  * ```ts
@@ -157,6 +222,15 @@ const await_ = (ref: ActorRef<never>): Effect.Effect<Terminated, never, ActorSys
   Effect.flatMap(ActorSystem, (system) => system.await(ref))
 
 export { await_ as await }
+
+/**
+ * Like `await`, and fails with `ActorFailed` unless the actor was stopped.
+ *
+ * @since 0.10.0
+ * @category running
+ */
+export const join = (ref: ActorRef<never>): Effect.Effect<void, ActorFailed, ActorSystem> =>
+  Effect.flatMap(await_(ref), (end) => end.reason._tag === "Stopped" ? Effect.void : Effect.fail(new ActorFailed(end)))
 
 /** @since 0.1.0 */
 export type { LocalOptions } from "./internal/localSystem.js"
@@ -255,7 +329,7 @@ export const layer = (options: NetworkOptions): Layer.Layer<ActorSystem, Network
     Effect.gen(function*() {
       // joined before the first actor starts, so that it is left after the last has ended and other nodes learn of the
       // terminations
-      const connect = yield* join(node)
+      const connect = yield* Remote.join(node)
       const system = yield* makeLocal(options)
       yield* connect(system, {
         nodes: (options.nodes ?? []).map(NodeId.make),

@@ -16,14 +16,19 @@ import type { AnyRequest, Behavior, Streamed } from "./Actor.js"
 import type { SpawnError } from "./ActorError.js"
 import type { ActorRef } from "./ActorRef.js"
 import * as ActorSystem from "./ActorSystem.js"
-import { type Members, openRoute, stopTogether, type Strategy } from "./internal/Route.js"
-import { systemOf } from "./internal/SystemImpl.js"
+import { type Members, openRoute, type Strategy } from "./internal/Route.js"
+import { spawnTree } from "./internal/spawnTree.js"
+import { systemBehind, systemOf } from "./internal/SystemImpl.js"
+import type { RouterSpec } from "./internal/types.js"
 import type { Mailbox } from "./Mailbox.js"
 import type { Key } from "./Receptionist.js"
 import * as Supervision from "./Supervision.js"
 
 /** @since 0.1.0 */
 export type { Strategy } from "./internal/Route.js"
+
+/** @since 0.10.0 */
+export type { RouterSpec } from "./internal/types.js"
 
 /**
  * The messages that a router accepts: all messages of its routees. A `broadcast` router accepts no requests, because an
@@ -46,7 +51,7 @@ export interface PoolOptions<S> {
   readonly name?: string | undefined
   /** The mailbox of each routee. Defaults to 1,024 messages. Then the sender waits. */
   readonly mailbox?: Mailbox | undefined
-  /** The maximum number of restarts of all routees together within one period. Defaults to 3. */
+  /** The maximum number of restarts of each routee within one period. Above it, the pool gives up. Defaults to 3. */
   readonly intensity?: number | undefined
   /** Defaults to 5 seconds. */
   readonly period?: Duration.Input | undefined
@@ -60,7 +65,7 @@ export interface PoolOptions<S> {
 
 /**
  * Starts `size` actors with the same behaviour in a one-for-one group, and returns a router for them. Stopping the
- * router stops them. Throws a `RangeError` if `size` is not a positive integer.
+ * router stops them. Inside an actor, the pool is a child of that actor, and crashes it if it gives up. Throws a `RangeError` if `size` is not a positive integer.
  *
  * @example
  * ```ts
@@ -84,8 +89,20 @@ export interface PoolOptions<S> {
 export const pool = <M, E, R, const S extends Strategy<M>>(
   behavior: Behavior<M, E, R>,
   options: PoolOptions<S>
-): Effect.Effect<ActorRef<Routed<M, S>>, E | SpawnError, R | ActorSystem.ActorSystem> => {
-  const { backoff, drain, intensity, mailbox, name, period, shutdown, size, strategy } = options
+): Effect.Effect<ActorRef<Routed<M, S>>, E | SpawnError, R | ActorSystem.ActorSystem> =>
+  spawn(poolOf(behavior, options), options.name)
+
+/**
+ * Declares a pool as the `behavior` of a child in a `Supervision.group`. It starts as `pool` does.
+ *
+ * @since 0.10.0
+ * @category constructors
+ */
+export const poolOf = <M, E, R, const S extends Strategy<M>>(
+  behavior: Behavior<M, E, R>,
+  options: Omit<PoolOptions<S>, "name">
+): RouterSpec<Routed<M, S>, E, R> => {
+  const { backoff, drain, intensity, mailbox, period, shutdown, size, strategy } = options
   if (!Number.isSafeInteger(size) || size < 1) {
     throw new RangeError(`the size of a pool must be a positive integer, got ${size}`)
   }
@@ -93,19 +110,15 @@ export const pool = <M, E, R, const S extends Strategy<M>>(
     { length: size },
     (_, index) => ({ id: `${index + 1}`, behavior, mailbox, drain, shutdown })
   )
-  const group = Supervision.group({ strategy: "one-for-one", children, intensity, period, backoff, shutdown })
-  return Effect.flatMap(
-    ActorSystem.spawnGroup(group, { name }),
-    ({ children, ref }) => {
-      stopTogether(ref)
-      return open<M, S>(ref, behavior.messages, strategy, Object.values(children))
-    }
-  )
+  return {
+    routees: Supervision.group({ strategy: "one-for-one", children, intensity, period, backoff, shutdown }),
+    open: (ref, routees) => open(ref, behavior.messages, strategy, routees)
+  }
 }
 
 /**
  * Starts a router for all actors that are registered under a key, and returns its ref. It follows later changes of the
- * registry. Stopping the router does not stop the actors.
+ * registry. Stopping the router does not stop the actors. Inside an actor, the router is a child of that actor.
  *
  * @example
  * ```ts
@@ -128,25 +141,44 @@ export const group = <M, const S extends Strategy<M>>(
   key: Key<M>,
   options: { readonly strategy: S; readonly name?: string | undefined }
 ): Effect.Effect<ActorRef<Routed<M, S>>, SpawnError, ActorSystem.ActorSystem> =>
+  spawn(groupOf(key, options), options.name)
+
+/**
+ * Declares a router for the actors under a key as the `behavior` of a child in a `Supervision.group`. It starts as `group`
+ * does.
+ *
+ * @since 0.10.0
+ * @category constructors
+ */
+export const groupOf = <M, const S extends Strategy<M>>(
+  key: Key<M>,
+  { strategy }: { readonly strategy: S }
+): RouterSpec<Routed<M, S>, never, never> => ({
+  routees: Supervision.group({ strategy: "one-for-one", children: [] }), // it gives the router its place in the tree
+  open: (ref) => {
+    const { receptionist } = systemOf(ref)
+    const isOrdered = strategy !== "round-robin" && strategy !== "random"
+    const routees = isOrdered ? () => receptionist.unsafeFind(key) : () => receptionist.members(key.id)
+    return open(ref, key.messages, strategy, routees)
+  }
+})
+
+const spawn = <M, E, R>(
+  router: RouterSpec<M, E, R>,
+  name: string | undefined
+): Effect.Effect<ActorRef<M>, E | SpawnError, R | ActorSystem.ActorSystem> =>
   Effect.flatMap(
-    // an empty group gives the router its place in the actor tree
-    ActorSystem.spawnGroup(Supervision.group({ strategy: "one-for-one", children: [] }), { name: options.name }),
-    ({ ref }) => {
-      const { strategy } = options
-      const { receptionist } = systemOf(ref)
-      const isOrdered = strategy !== "round-robin" && strategy !== "random"
-      const routees = isOrdered ? () => receptionist.unsafeFind(key) : () => receptionist.members(key.id)
-      return open<M, S>(ref, key.messages, strategy, routees)
-    }
+    ActorSystem.ActorSystem,
+    (system) => spawnTree<ActorRef<M>, E | SpawnError, R>(systemBehind(system), router, name)
   )
 
-const open = <M, S extends Strategy<M>>(
+const open = (
   own: ActorRef<never>,
-  messages: Key<M>["messages"],
-  strategy: S,
+  messages: Key<never>["messages"],
+  strategy: Strategy<never>,
   routees: Members
-): Effect.Effect<ActorRef<Routed<M, S>>> =>
-  Effect.map(strategy === "random" ? Random.nextInt : Effect.succeed(0), (seed) => {
-    openRoute(own, messages, strategy, routees, seed)
-    return own as ActorRef<Routed<M, S>> // the router now accepts the messages of its routees
-  })
+): Effect.Effect<void> =>
+  Effect.map(
+    strategy === "random" ? Random.nextInt : Effect.succeed(0),
+    (seed) => openRoute(own, messages, strategy, routees, seed)
+  )

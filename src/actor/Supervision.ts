@@ -7,7 +7,16 @@ import type * as Cause from "effect/Cause"
 import type * as Duration from "effect/Duration"
 import { clampedMillis } from "../fibers/clamping.js"
 import { alwaysRestart, alwaysStop } from "./internal/directives.js"
-import type { AutoShutdown, Backoff, ChildSpec, Directive, Group, Strategy, Supervision } from "./internal/types.js"
+import type {
+  AnyGroup,
+  AnySpec,
+  AutoShutdown,
+  Backoff,
+  Directive,
+  Group,
+  Strategy,
+  Supervision
+} from "./internal/types.js"
 
 /** @since 0.1.0 */
 export type { Backoff, Directive, Supervision } from "./internal/types.js"
@@ -105,11 +114,14 @@ export const presets = {
 } as const
 
 /** @since 0.1.0 */
-export type { AutoShutdown, ChildSpec, Group, Restart, Strategy } from "./internal/types.js"
+export type { AnySpec, AutoShutdown, ChildSpec, Group, Restart, Strategy, SubtreeSpec } from "./internal/types.js"
 
 /**
- * Returns a group for `ActorSystem.spawnGroup`. `intensity` and `period` limit the crashes of all children together and
- * default to 3 in 5 seconds. A crash above the limit stops all children in reverse order, and then the group. Throws a
+ * Returns a group for `ActorSystem.supervise` or `ActorSystem.spawnGroup`. The `behavior` of a child may also be a group,
+ * `Router.poolOf` or `Router.groupOf`.
+ *
+ * `intensity` and `period` limit the crashes of all children together and default to 3 in 5 seconds. At a crash above the
+ * limit the group gives up, which is a crash in the group above it, or of the actor that has started it. Throws a
  * `RangeError` for a permanent child that is significant, or for an invalid limit.
  *
  * @example
@@ -133,7 +145,7 @@ export type { AutoShutdown, ChildSpec, Group, Restart, Strategy } from "./intern
  * @since 0.1.0
  * @category constructors
  */
-export const group = <const Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>>(
+export const group = <const Children extends ReadonlyArray<AnySpec>>(
   options: {
     readonly strategy: Strategy
     readonly children: Children
@@ -147,13 +159,21 @@ export const group = <const Children extends ReadonlyArray<ChildSpec<string, nev
   }
 ): Group<Children> => {
   const { autoShutdown = "any", children, shutdown, strategy } = options
-  const endless = children.find(({ restart = "permanent", significant }) =>
-    significant === true && restart === "permanent"
-  )
-  if (endless !== undefined) {
-    throw new RangeError(`the child ${endless.id} cannot be significant, because it is permanent`)
+  children.forEach(checked)
+  return growing({ strategy, children, autoShutdown, shutdown, ...limits(options) })
+}
+
+const growing = <Children extends ReadonlyArray<AnySpec>>(group: AnyGroup): Group<Children> => ({
+  ...group,
+  add: (make) => growing({ ...group, children: [...group.children, (earlier) => checked(make(earlier))] })
+})
+
+const checked = (spec: AnySpec): AnySpec => {
+  const { id, restart = "permanent", significant } = spec
+  if (significant === true && restart === "permanent") {
+    throw new RangeError(`the child ${id} cannot be significant, because it is permanent`)
   }
-  return { strategy, children, autoShutdown, shutdown, ...limits(options) }
+  return spec
 }
 
 function limits(options: Pick<RestartOptions, "backoff" | "intensity" | "period">) {

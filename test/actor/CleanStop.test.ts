@@ -27,7 +27,7 @@ const run = (seconds: number, program: Effect.Effect<unknown, unknown, ActorSyst
     for (let second = 0; second < seconds; second++) yield* pass("1 second")
     if (seconds > 0) expect(yield* isDone(fiber)).toBe(true)
     yield* Fiber.join(fiber)
-    return lines.filter((line) => line.includes("dropped"))
+    return lines.filter((line) => /dropped|refused/.test(line))
   })
 
 const spawn = (journal: Array<string>, name: string, options?: ActorSystem.SpawnOptions) =>
@@ -135,7 +135,9 @@ describe("law 72: a closing system", () => {
           return tell(ref, loop)
         })
         const warnings = yield* run(millis === 0 ? 0 : 5, program)
-        expect(warnings).toEqual(["closing the actors of local has dropped 1 message, first at /a"])
+        expect(warnings).toEqual([
+          "closing the actors of local has refused 1 message that came after it began, first at /a"
+        ])
         expect(open).toBe(0)
       })
   )

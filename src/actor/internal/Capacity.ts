@@ -17,6 +17,9 @@ import type { Tagged } from "./types.js"
  */
 const most = 0x3fffffff
 
+/** The number of messages by which an actor that must not wait may exceed the capacity of a mailbox. */
+export const maxExcess = 65_536
+
 /** Returns the capacity of a mailbox as a small integer. */
 export const capacityOf = (mailbox: Mailbox): number => Math.min(mailbox.capacity, most)
 
@@ -36,6 +39,7 @@ const isVacated = (entry: Tagged): entry is Ask => entry instanceof Ask && entry
 export const enter = (cell: Cell, sender: Sender): void => {
   if (cell.accepting && cell.mailbox.length >= cell.bound) observe(cell)
   if (!cell.accepting || cell.mailbox.length < cell.bound) {
+    sender.waiting = false
     cell.tell(sender.message)
     return sender.resume()
   }
@@ -56,6 +60,7 @@ export const admit = (cell: Cell, { senders }: Extras): void => {
   while (senders.length > 0 && roomOf(cell) > 0) {
     const sender = senders.shift()!
     if (!sender.waiting) continue
+    sender.waiting = false
     cell.enqueue(sender.message)
     sender.resume()
   }

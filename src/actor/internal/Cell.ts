@@ -134,6 +134,8 @@ export interface System {
   readonly closing: boolean
   /** The time for which the closing system has let its actors work on, before it began to stop them. */
   readonly settlingMillis: number
+  /** The actors that wait for their restart or for a termination, while others wait for them. See `stalls.ts`. */
+  readonly stalled: Set<Cell>
   /** Returns the list of asks with this timeout, and the current time. */
   deadlinesOf(millis: number): { readonly deadlines: Deadlines<Ask>; readonly now: number }
   spawn<M, E, R>(
@@ -143,7 +145,8 @@ export interface System {
   ): Effect.Effect<ActorRef<M>, E | SpawnError, R>
   /** Runs `initial` for a new actor instance. Returns an Effect if the actor's fiber has to run it. */
   begin(cell: Cell): Effect.Effect<unknown, unknown, unknown> | undefined
-  deadLetter(to: { readonly address: Address }, message: unknown, reason: DeadLetterReason): void
+  /** `isRefused` means that the actor took no more messages, so that more time for its stop would not have helped. */
+  deadLetter(to: { readonly address: Address }, message: unknown, reason: DeadLetterReason, isRefused?: boolean): void
   event(event: LifecycleEvent): void
   /**
    * Called before the watchers are notified. A failed start is reported to the spawner only: it does not count as a
@@ -164,6 +167,14 @@ export interface GroupLifecycle {
   gone(child: Cell): void
   /** Returns the `Self` of the next instance, if it is not the usual one. */
   makeSelf?(): { end(): void }
+  /** Adds the other instances for which the restart of a child waits. */
+  addAwaited?(child: Cell, awaited: Awaited): void
+}
+
+/** The instances for which an actor waits: those that must end with all their children, and those that must begin. */
+export interface Awaited {
+  readonly ending: Array<Cell>
+  readonly beginning: Array<Cell>
 }
 
 /** Starts the stream with which an actor has answered, and ends the ask with the ref of its source. */
@@ -178,6 +189,8 @@ export interface List {
 export interface Sender {
   readonly message: Tagged
   readonly resume: () => void
+  /** The actor in which the sender runs. */
+  readonly owner?: Cell | undefined
   waiting: boolean
 }
 
@@ -210,6 +223,14 @@ export class Extras {
   awaitsForks = false
   /** The actor for whose start or stop the handler waits. */
   attended: Cell | undefined = undefined
+  /** Gives up that wait, if it is for a termination. */
+  endWait: (() => void) | undefined = undefined
+  /** The fiber that runs `stopping` or the finalizers. */
+  closer: AnyFiber | undefined = undefined
+  /** The crash for which the handler was interrupted. See `escalation.ts`. */
+  overdue: Cause.Cause<unknown> | undefined = undefined
+  /** In a group, hears that its termination begins. */
+  onFinish: (() => void) | undefined = undefined
   /** Whether the mailbox was ever full. From then on each ask frees its place when its asker leaves. */
   isCrowded = false
   /** The number of asks in the mailbox and the stash that no longer count, because their askers have left. */

@@ -125,7 +125,7 @@ export class CellImpl implements Cell, Runnable {
 
   ask(ask: Ask): void {
     if (!this.accepting) {
-      SlowPath.deadLetter(this, ask, "terminated")
+      SlowPath.deadLetter(this, ask, "terminated", true)
       return SlowPath.endAsk(ask, this.terminated?.reason ?? { _tag: "Stopped" })
     }
     if (this.mailbox.length >= this.bound && !SlowPath.makeRoom(this)) return SlowPath.lose(this, ask)
@@ -150,7 +150,7 @@ export class CellImpl implements Cell, Runnable {
   }
 
   private refuse(message: Tagged): Verdict {
-    SlowPath.deadLetter(this, message, "terminated")
+    SlowPath.deadLetter(this, message, "terminated", true)
     return "terminated"
   }
 

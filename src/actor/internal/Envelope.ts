@@ -52,6 +52,8 @@ export class Ask implements Tagged {
   pending = true
   /** Whether a handler has begun with it, or it has left for another node. */
   mayHaveRun = false
+  /** The actor in which the asker runs. */
+  owner: Target | undefined = undefined
   stashed = false
   /** Whether `self.reply` has answered it. Another answer is then a dead letter. */
   answered = false
@@ -121,6 +123,11 @@ export class Note implements Tagged {
   /** The user's message, after `open` was called. */
   message: Tagged | undefined = undefined
   constructor(readonly open: () => Tagged | undefined, readonly handled?: () => void) {}
+}
+
+/** The note of a timer. It is stashed as a whole, so that its timer can still be cancelled. */
+export class Tick extends Note {
+  isStashed = false
 }
 
 export type Watcher = (terminated: Terminated) => void

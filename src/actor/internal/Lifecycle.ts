@@ -19,12 +19,13 @@ import * as Durations from "../../time/Durations.js"
 import * as Standstill from "../../time/Standstill.js"
 import { SpawnError } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
-import { named, startFiber, supervise } from "./actorFiber.js"
+import { startFiber, supervise, withActor } from "./actorFiber.js"
 import type { Cell } from "./Cell.js"
 import type { Children } from "./Children.js"
 import { type AnyExit, type AnyFiber, closeEmpty, ended, fork, interrupt, type References } from "./fiber.js"
 import { disposeAll, forgetOwed, poison } from "./MailboxSlowPath.js"
 import { Restarts } from "./Restarts.js"
+import { check } from "./stalls.js"
 import { BUSY, CLOSED, GATED, IDLE, READY } from "./Status.js"
 import { hasBacklog, timeLeft } from "./stops.js"
 import type { Directive } from "./types.js"
@@ -71,8 +72,11 @@ const onResume = (cell: Cell, cause: Cause.Cause<unknown>): void => {
 }
 
 /** Called when the fiber of an instance has ended, normally, by interruption or by a crash. */
-export const onExit = (cell: Cell, exit: AnyExit): void => {
+export const onExit = (cell: Cell, ofFiber: AnyExit): void => {
   if (cell.status === CLOSED) return // the actor was abandoned and has already terminated
+  const overdue = cell.extras?.overdue
+  if (overdue !== undefined) cell.more.overdue = undefined
+  const exit = overdue === undefined ? ofFiber : Exit.failCause(overdue)
   if (Exit.isSuccess(exit) || Cause.hasInterruptsOnly(exit.cause)) {
     // an interrupted handler did not complete its message
     poison(cell, stopped)
@@ -104,6 +108,7 @@ export const onCrash = (cell: Cell, cause: Cause.Cause<unknown>): void => {
       onResume(cell, cause)
       return startFiber(cell, undefined)
     case "restart":
+      check(cell)
       supervise(cell, restartAfter(cell, cause), () => endIfStopped(cell))
   }
 }
@@ -121,10 +126,10 @@ const restartAfter = (cell: Cell, cause: Cause.Cause<unknown>): Effect.Effect<vo
     beginInstance(cell, cause)
   })
 
-/** Terminates the actor if a stop interrupted the supervision, or if the group gave up. */
+/** Terminates the actor if a stop interrupted the supervision. */
 export const endIfStopped = (cell: Cell): void => {
   if (cell.status !== GATED || cell.extras?.supervisor !== undefined) return
-  if (cell.verdict !== undefined || cell.stopRequested) finish(cell, cell.verdict ?? stopped)
+  if (cell.stopRequested) finish(cell, cell.verdict ?? stopped)
 }
 
 /** Starts the next instance of an actor under the same address. A failure of `initial` counts as a crash. */
@@ -134,6 +139,7 @@ export const beginInstance = (cell: Cell, cause: Cause.Cause<unknown> | undefine
   cell.alive = true
   cell.halt = false
   cell.hasThrown = false
+  cell.asking = undefined
   cell.status = BUSY
   beginning.add(cell)
   cell.system.event({ _tag: "Restarted", address: cell.address, life: cell.instance, cause })
@@ -149,7 +155,10 @@ export const beginInstance = (cell: Cell, cause: Cause.Cause<unknown> | undefine
 
 /** Ends an instance, and also waits for finalizers that are late. The next instance must not overlap with them. */
 export const endBeforeRestart = (cell: Cell, exit: Exit.Exit<unknown, unknown>, reason: Reason): Effect.Effect<void> =>
-  Effect.flatMap(endInstance(cell, exit, reason), () => cell.extras?.scopeClosed?.await ?? Effect.void)
+  Effect.suspend(() => {
+    if ((cell.children?.size ?? 0) > 0) check(cell)
+    return Effect.flatMap(endInstance(cell, exit, reason), () => cell.extras?.scopeClosed?.await ?? Effect.void)
+  })
 
 /**
  * Ends timers, watches, children (in reverse order) and the Scope of an instance. It cannot be interrupted and is
@@ -257,7 +266,7 @@ const closeScope = (cell: Cell, exit: Exit.Exit<unknown, unknown>): Effect.Effec
       close = Effect.ensuring(close, cell.more.scopeClosed.open)
     }
     // the finalizers after a late one still run
-    return ofCell(cell, "finalizers", Effect.uninterruptible(close))
+    return ofCell(cell, "finalizers", scope, Effect.uninterruptible(close))
   })
 
 /**
@@ -289,10 +298,15 @@ export const inTime = (
     })
   })
 
-const ofCell = (cell: Cell, part: string, effect: Effect.Effect<void>): Effect.Effect<void> => {
+/** Runs `stopping` or the finalizers in the name of their actor. */
+const ofCell = (cell: Cell, part: string, scope: Scope.Closeable, effect: Effect.Effect<void>): Effect.Effect<void> => {
   const what = `${part} of ${cell.path}`
-  const logged = Effect.catchCause(effect, (cause) => ObservedLog.warning(`${what} failed`, cause))
-  return inTime(named(cell.inherited, cell), what, cell.options.shutdownMillis, logged)
+  const own = Effect.withFiber((fiber) => {
+    cell.more.closer = fiber
+    return withActor(cell, scope, effect) as Effect.Effect<void> // it returns the result of the effect
+  })
+  const logged = Effect.catchCause(own, (cause) => ObservedLog.warning(`${what} failed`, cause))
+  return inTime(cell.inherited, what, cell.options.shutdownMillis, logged)
 }
 
 /** Terminates an actor. It has no effect on a terminated actor. */
@@ -307,6 +321,7 @@ export const finish = (cell: Cell, reason: Reason): void => {
   forgetOwed(cell, reason)
   if (cell.extras?.deadline !== undefined) interrupt(cell.extras.deadline)
   if (cell.extras?.supervisor !== undefined) interrupt(cell.extras.supervisor)
+  cell.extras?.onFinish?.()
   const { stopping } = cell.definition
   const exit = reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void
   if (stopping === undefined && isBare(cell, exit)) {
@@ -319,7 +334,7 @@ export const finish = (cell: Cell, reason: Reason): void => {
     yield* stopChildren(cell)
     if (stopping !== undefined) {
       const run = Effect.suspend(() => stopping(cell.state as never, reason)) as Effect.Effect<void>
-      yield* ofCell(cell, "stopping", Effect.provideService(run, Scope.Scope, cell.instanceScope()))
+      yield* ofCell(cell, "stopping", cell.instanceScope(), run)
     }
     yield* endInstance(cell, exit, reason)
   })

@@ -11,7 +11,7 @@ import { onLeave } from "./actorFiber.js"
 import { admit, hold, observe, release, roomOf } from "./Capacity.js"
 import type { Cell, OpenStream } from "./Cell.js"
 import { Declared } from "./DeclaredFailures.js"
-import { Answered, Ask, Delivery, isAsked, isLater, Note, streamMark } from "./Envelope.js"
+import { Answered, Ask, Delivery, isAsked, isLater, Note, streamMark, Tick } from "./Envelope.js"
 import { Ring } from "./Ring.js"
 import type { Tagged } from "./types.js"
 
@@ -35,7 +35,10 @@ export const makeRoom = (cell: Cell): boolean => {
 export const stash = (cell: Cell, message: Tagged): boolean => {
   if (roomOf(cell) <= 0) observe(cell)
   if (roomOf(cell) <= 0) return false
-  const entry = cell.current instanceof Ask && cell.current.message === message ? cell.current : message
+  const { current } = cell
+  const isWrapped = current instanceof Ask || (current instanceof Tick && !current.isStashed)
+  const entry = isWrapped && current.message === message ? current : message
+  if (entry instanceof Tick) entry.isStashed = true
   if (entry instanceof Ask) entry.stashed = true
   if (entry instanceof Delivery) entry.isStarted = false
   cell.more.stash.push(entry)
@@ -51,6 +54,7 @@ export const unstashAll = (cell: Cell): void => {
   cell.extras.stash = []
   for (const entry of stash.toReversed()) {
     if (entry instanceof Ask) entry.stashed = false
+    if (entry instanceof Tick) cell.notes++
     cell.mailbox.unshift(entry)
   }
   admit(cell, cell.extras)
@@ -196,5 +200,5 @@ export const endAsk = (ask: Ask, reason: Reason): void => {
   ask.end(Exit.fail(new ActorTerminated({ address: ask.target.address, reason, mayHaveRun: ask.mayHaveRun })))
 }
 
-export const deadLetter = (cell: Cell, entry: Tagged, reason: DeadLetterReason): void =>
-  cell.system.deadLetter(cell, entry instanceof Ask ? entry.message : entry, reason)
+export const deadLetter = (cell: Cell, entry: Tagged, reason: DeadLetterReason, isRefused = false): void =>
+  cell.system.deadLetter(cell, entry instanceof Ask ? entry.message : entry, reason, isRefused)

@@ -56,12 +56,6 @@ export const openRoute = (
   Object.assign(router, entrance, { definition: { ...router.definition, messages } })
 }
 
-/** Lets the routees of a pool stop concurrently. */
-export const stopTogether = (pool: ActorRef<never>): void => {
-  const { children } = pool as unknown as Cell // the cell is the ref (see ActorRef.ts)
-  if (children !== undefined) children.independent = "all"
-}
-
 const choiceOf = (
   router: Cell,
   strategy: Exclude<Strategy<never>, "broadcast">,
@@ -165,7 +159,7 @@ const byWeight = (routees: Routees): ByKey => {
 }
 
 const refuse = (router: Cell, entry: Tagged): Verdict => {
-  deadLetter(router, entry, "terminated")
+  deadLetter(router, entry, "terminated", true)
   if (entry instanceof Ask) endAsk(entry, router.terminated?.reason ?? { _tag: "NotFound" })
   return "terminated"
 }

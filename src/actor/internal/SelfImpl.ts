@@ -7,20 +7,24 @@ import * as Schedule from "effect/Schedule"
 import { clampedMillis } from "../../fibers/clamping.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as Requests from "../../fibers/Requests.js"
+import * as Spans from "../../fibers/Spans.js"
 import * as Durations from "../../time/Durations.js"
 import { driverOf } from "../../time/ScheduleDriver.js"
 import { type SpawnError, StashFull } from "../ActorError.js"
 import type { Terminated } from "../DeathWatch.js"
 import type { Cell } from "./Cell.js"
-import { Note, type Watcher } from "./Envelope.js"
+import { Note, Tick, type Watcher } from "./Envelope.js"
 import { type AnyFiber, fork, interrupt, spanHere } from "./fiber.js"
 import { forward } from "./forward.js"
 import { stop } from "./Lifecycle.js"
 import * as SlowPath from "./MailboxSlowPath.js"
 import { textOf } from "./remote/addressCodec.js"
+import { arrived } from "./Tracing.js"
 import type { ActorRef, Behavior, Self, SpawnOptions, Tagged, Timers } from "./types.js"
 
 interface Timer {
+  readonly key: string
+  readonly kind: "once" | "every"
   active: boolean
   fiber: AnyFiber | undefined
 }
@@ -43,11 +47,18 @@ export class SelfImpl implements Self<Tagged> {
   private timersByKey: Map<string, Timer> | undefined = undefined
   private watches: Map<unknown, Set<Watch>> | undefined = undefined
   private over = false
+  /** The number of running pipes and pending `once` timers. */
+  private pending = 0
 
   constructor(private readonly cell: Cell) {}
 
   get ref(): ActorRef<Tagged> {
     return this.cell as unknown as ActorRef<Tagged> // the cell is the ref (see ActorRef.ts)
+  }
+
+  /** Whether the instance will get a message that it has arranged itself: by `pipe`, or by `timers.once`. */
+  get isWaiting(): boolean {
+    return this.pending > 0
   }
 
   stop(): void {
@@ -95,11 +106,21 @@ export class SelfImpl implements Self<Tagged> {
     return Effect.suspend(() => {
       // the effect outlives the locks and the transaction of its handler, but it continues the same trace
       const span = spanHere()
+      const open = (exit: Exit.Exit<A, E>): Tagged | undefined => {
+        if (this.over) return undefined
+        const result = message(exit)
+        if (this.cell.system.isTraced) arrived(result, Spans.realSpan(span))
+        return result
+      }
       const piped = Effect.flatMap(
         Effect.exit(span === undefined ? effect : Effect.withParentSpan(effect, span)),
-        (exit) => Effect.sync(() => this.cell.note(new Note(() => this.over ? undefined : message(exit))))
+        (exit) => Effect.sync(() => this.cell.note(new Note(() => open(exit))))
       )
-      return Effect.asVoid(Microtask.forkIn(Requests.outside(piped), this.cell.instanceScope()))
+      const forked = Microtask.forkIn(Requests.outside(piped), this.cell.instanceScope())
+      return Effect.map(forked, (fiber) => {
+        this.pending++
+        fiber.addObserver(() => this.pending--)
+      })
     })
   }
 
@@ -141,51 +162,57 @@ export class SelfImpl implements Self<Tagged> {
   get timers(): Timers<Tagged> {
     return {
       once: (key, delay, message) =>
-        this.arm(key, (timer) => Effect.andThen(Durations.sleep(delay), this.tick(key, timer, message))),
+        this.arm(key, "once", (timer) => Effect.andThen(Durations.sleep(delay), this.tick(timer, message))),
       every: (key, schedule, message) =>
-        this.arm(key, (timer) =>
+        this.arm(key, "every", (timer) =>
           Effect.flatMap(
             driverOf(Schedule.isSchedule(schedule) ? schedule : Schedule.spaced(schedule)),
             (driver) =>
               Effect.ignore(Microtask.forever(Effect.andThen(
                 // the first step of a schedule is its first delay, so a fixed delay does not tick immediately
                 driver.next(undefined),
-                this.tick(undefined, timer, message)
+                this.tick(timer, message)
               )))
           )),
       cancel: (key) => this.cancel(key)
     }
   }
 
-  private arm(key: string, program: (timer: Timer) => Effect.Effect<void>): void {
+  private arm(key: string, kind: Timer["kind"], program: (timer: Timer) => Effect.Effect<void>): void {
     if (this.over) return
     this.cancel(key)
-    const timer: Timer = { active: true, fiber: undefined }
+    const timer: Timer = { key, kind, active: true, fiber: undefined }
+    if (kind === "once") this.pending++
     ;(this.timersByKey ??= new Map()).set(key, timer)
     timer.fiber = fork(this.cell.inherited, program(timer))
   }
 
-  /** Adds a tick to the mailbox and waits until it was handled. `key` is given if the timer ends with this tick. */
-  private tick(key: string | undefined, timer: Timer, message: Tagged): Effect.Effect<void> {
+  /** Adds a tick to the mailbox and waits until it was handled or stashed. */
+  private tick(timer: Timer, message: Tagged): Effect.Effect<void> {
     return Microtask.callback<void>((resume) => {
       const open = () => {
-        if (!timer.active) return undefined
-        if (key !== undefined) this.forget(key, timer)
-        return message
+        tick.isStashed = false
+        return timer.active ? message : undefined
       }
-      this.cell.note(new Note(open, () => resume(Effect.void)))
+      const tick: Tick = new Tick(open, () => {
+        if (timer.kind === "once" && !tick.isStashed) this.forget(timer)
+        resume(Effect.void)
+      })
+      this.cell.note(tick)
     })
   }
 
-  private forget(key: string, timer: Timer): void {
+  private forget(timer: Timer): void {
+    if (!timer.active) return
     timer.active = false
-    if (this.timersByKey?.get(key) === timer) this.timersByKey.delete(key)
+    if (timer.kind === "once") this.pending--
+    this.timersByKey?.delete(timer.key)
   }
 
   private cancel(key: string): void {
     const timer = this.timersByKey?.get(key)
     if (timer === undefined) return
-    this.forget(key, timer)
+    this.forget(timer)
     if (timer.fiber !== undefined) interrupt(timer.fiber)
   }
 

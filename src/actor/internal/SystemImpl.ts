@@ -16,7 +16,7 @@ import * as ObservedLog from "../../fibers/ObservedLog.js"
 import * as Streams from "../../fibers/Streams.js"
 import { stopwatch } from "../../time/Durations.js"
 import * as Standstill from "../../time/Standstill.js"
-import { AskTimeout, SpawnError } from "../ActorError.js"
+import { AskCycle, AskTimeout, SpawnError } from "../ActorError.js"
 import type { DeadLetter, DeadLetterReason } from "../DeadLetters.js"
 import type { Address, Terminated } from "../DeathWatch.js"
 import * as Mailbox from "../Mailbox.js"
@@ -30,7 +30,7 @@ import { DispatchLoop, type ReplaceableTurns } from "./DispatchLoop.js"
 import type { Ask } from "./Envelope.js"
 import { type AnyFiber, canWait, type FiberClass, fork, Inheritance, interruptAll, type References } from "./fiber.js"
 import { shared, Table } from "./Handlers.js"
-import { abandon, grant, inTime, stopAll, stopAndWait } from "./Lifecycle.js"
+import { abandon, grant, inTime, stop, stopAll, stopAndWait } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
 import { lapse, unstashAll } from "./MailboxSlowPath.js"
 import type { Meters } from "./Meters.js"
@@ -52,7 +52,7 @@ import type {
   SpawnOptions,
   Tagged
 } from "./types.js"
-import { attending } from "./waits.js"
+import { attending, awaitEnd } from "./waits.js"
 
 printAsAddress(CellImpl)
 printAsAddress(RemoteRef)
@@ -130,6 +130,7 @@ export class SystemImpl implements RemoteSystem {
   readonly deadLetters = new Feed<DeadLetter>()
   readonly events = new Feed<LifecycleEvent>()
   readonly receptionist: Listings
+  readonly stalled = new Set<Cell>()
   readonly refs = new KnownRefs()
   readonly counters = { spawned: 0, ended: 0, crashes: 0, deadLetters: 0, undecodable: 0 }
   remote: RemoteNodes | undefined = undefined
@@ -345,20 +346,22 @@ export class SystemImpl implements RemoteSystem {
     return Effect.onInterrupt(restore(started), () => stopAndWait(cell, 0))
   }
 
-  deadLetter(to: { readonly address: Address }, message: unknown, reason: DeadLetterReason): void {
+  deadLetter(to: { readonly address: Address }, message: unknown, reason: DeadLetterReason, isRefused = false): void {
     if (internalTags.has((message as Tagged | undefined)?._tag)) return
     this.counters.deadLetters++
     if (reason === "undecodable") this.counters.undecodable++
     if (this.deadLetters.isHeard) this.deadLetters.publish({ to: to.address, message, reason })
-    if (to instanceof CellImpl && to.options.drain !== "dead-letter" && reasonsOfStops.has(reason)) this.countDrop(to)
+    if (to instanceof CellImpl && to.options.drain !== "dead-letter" && reasonsOfStops.has(reason)) {
+      this.countDrop(to, isRefused)
+    }
   }
 
-  private countDrop(cell: Cell): void {
+  private countDrop(cell: Cell, isRefused: boolean): void {
     const stopped = this.hasCloseBegun ? this : stopOf(cell)
     if (stopped === undefined) return
-    const drops = this.drops.get(stopped) ?? new Drops(cell.path)
+    const drops = this.drops.get(stopped) ?? new Drops()
     this.drops.set(stopped, drops)
-    drops.add()
+    drops.add(cell, isRefused)
   }
 
   /** Abandoned actors end after `close`, so the last actor may have to report. */
@@ -416,6 +419,7 @@ export class SystemImpl implements RemoteSystem {
   ended(cell: Cell, { address, reason }: Terminated, report: boolean): void {
     this.counters.ended++
     this.receptionist.forget(cell)
+    if (this.stalled.size > 0) this.stalled.delete(cell)
     if (this.drops.size > 0) {
       this.reportDrops(cell, `the stop of ${address.path}`)
       this.reportClose()
@@ -435,22 +439,15 @@ export class SystemImpl implements RemoteSystem {
       if (isVirtual(cell.path)) {
         return Effect.die(new TypeError(`${cell.path} is virtual, so only \`self.stop\` ends it`))
       }
-      return attending(cell, () => stopAndWait(cell, grant(cell, millis)))
+      return Effect.asVoid(awaitEnd(cell, () => stop(cell, grant(cell, millis)), () => Effect.void))
     })
   }
 
   await(ref: ActorRef<never>): Effect.Effect<Terminated> {
     const cell = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
     if (cell.terminated !== undefined) return Exit.succeed(cell.terminated) // it never changes again
-    return Effect.suspend(() =>
-      cell.terminated !== undefined ? Effect.succeed(cell.terminated) : Microtask.callback<Terminated>((resume) => {
-        // Effect may have run other fibers in between
-        if (cell.terminated !== undefined) return resume(Effect.succeed(cell.terminated))
-        const watcher = (terminated: Terminated) => resume(Effect.succeed(terminated))
-        ;(cell.watchers ??= new Set()).add(watcher)
-        return Effect.sync(() => cell.watchers?.delete(watcher))
-      })
-    )
+    const die = ({ address }: Cell) => Effect.die(new AskCycle({ chain: [address, cell.address, address] }))
+    return awaitEnd(cell, () => {}, die)
   }
 
   /**

@@ -5,6 +5,7 @@ import type { Cell } from "./Cell.js"
 import { Ask } from "./Envelope.js"
 import { RemoteAsker } from "./fiber.js"
 import { afterBegin, takeAsk } from "./MailboxSlowPath.js"
+import { onWait } from "./stalls.js"
 import type { Tagged } from "./types.js"
 
 /**
@@ -26,5 +27,7 @@ export const forward = (
   const asker = new RemoteAsker()
   const next = new Ask(to, message, (exit) => end(ask, exit), asker, ask.deadlines, Number.POSITIVE_INFINITY)
   onLeave(ask, () => next.pending && asker.leave())
+  next.owner = ask.owner
   to.ask(next)
+  onWait(next.target, next)
 }

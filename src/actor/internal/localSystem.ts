@@ -14,8 +14,8 @@ import { waitingIn } from "./Capacity.js"
 import type { Cell } from "./Cell.js"
 import type { Children } from "./Children.js"
 import { type AnyFiber, type FiberClass, fiberClass } from "./fiber.js"
-import { spawnGroup } from "./GroupLifecycle.js"
 import { millisOf } from "./SelfImpl.js"
+import { spawnTree } from "./spawnTree.js"
 import { BUSY, CLOSED, GATED, IDLE } from "./Status.js"
 import { SystemImpl } from "./SystemImpl.js"
 import type { ActorSystemService, TreeNode } from "./types.js"
@@ -60,7 +60,7 @@ export const makeLocal = (options: LocalOptions): Effect.Effect<ActorSystemServi
     return {
       node: system.node,
       spawn: (behavior, spawnOptions) => system.spawn(undefined, behavior, spawnOptions),
-      spawnGroup: (group, groupOptions) => spawnGroup(system, group, groupOptions?.name),
+      spawnGroup: (group, groupOptions) => spawnTree(system, group, groupOptions?.name),
       stop: (ref, stopOptions) =>
         system.stop(ref, stopOptions?.within === undefined ? undefined : millisOf(stopOptions.within, 0)),
       await: (ref) => system.await(ref),

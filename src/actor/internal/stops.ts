@@ -80,22 +80,33 @@ export const stopOf = (cell: Cell | undefined): Cell | undefined => {
   return stopOf(cell.parent) ?? (cell.stopRequested && cell.terminated === undefined ? cell : undefined)
 }
 
-/** Counts the messages that one stop drops. */
+/** A number of messages, and the path of the actor that lost the first. */
+interface Count {
+  readonly first: string
+  messages: number
+}
+
+const textOf = ({ messages }: Count): string => `${messages} ${messages === 1 ? "message" : "messages"}`
+
+/** Counts the messages that one stop drops: those that were waiting, and those that came too late. */
 export class Drops {
-  private count = 0
+  private waiting: Count | undefined = undefined
+  private refused: Count | undefined = undefined
 
-  /** `first` is the path of the actor that lost the first message. */
-  constructor(private readonly first: string) {}
-
-  add(): void {
-    this.count++
+  add(cell: Cell, isRefused: boolean): void {
+    const count = this[isRefused ? "refused" : "waiting"] ??= { first: cell.path, messages: 0 }
+    count.messages++
   }
 
   warning(stop: string): Effect.Effect<void> {
-    return ObservedLog.warning(
-      `${stop} has dropped ${this.count} ${this.count === 1 ? "message" : "messages"}, first at ${this.first}. ` +
-        "To handle them, pass a longer `shutdown` to `spawn`, and stop their senders first. `self.stop()` handles them only with " +
-        `drain: "process". To drop them on purpose, spawn with drain: "dead-letter"`
-    )
+    const { refused, waiting } = this
+    const parts = [
+      waiting && `${stop} has dropped ${textOf(waiting)}, first at ${waiting.first}. To handle them, pass a longer ` +
+        "`shutdown` to `spawn`. `self.stop()` handles them only with drain: \"process\"",
+      refused && `${stop} has refused ${textOf(refused)} that came after it began, first at ${refused.first}. ` +
+        "To avoid that, stop the senders first",
+      "To drop messages on purpose, spawn with drain: \"dead-letter\""
+    ]
+    return ObservedLog.warning(parts.filter((part) => part !== undefined).join(". "))
   }
 }

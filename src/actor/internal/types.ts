@@ -89,7 +89,7 @@ export type Verdict = "enqueued" | "dropped" | "terminated"
 
 /**
  * The timers of an actor, by key. They end when the actor stops or restarts. The message of a cancelled or replaced
- * timer is never handled, even if it is already in the mailbox.
+ * timer is never handled, even if it is already in the mailbox or the stash.
  *
  * @since 0.1.0
  * @category models
@@ -220,6 +220,48 @@ export interface ChildSpec<Id extends string, M, E, R> {
 }
 
 /**
+ * A child of a group that is a group, a pool or a router itself. `shutdown` defaults to that of its declaration.
+ *
+ * @since 0.10.0
+ * @category models
+ */
+export interface SubtreeSpec
+  extends Pick<ChildSpec<string, never, unknown, unknown>, "id" | "restart" | "significant" | "shutdown">
+{
+  readonly behavior: AnyGroup | AnyRouter
+  /** Only the actors below it have mailboxes. */
+  readonly mailbox?: undefined
+  readonly drain?: undefined
+}
+
+/**
+ * Any child of a group.
+ *
+ * @since 0.10.0
+ * @category models
+ */
+export type AnySpec = ChildSpec<string, never, unknown, unknown> | SubtreeSpec
+
+/**
+ * The declaration of a pool or a router, which accepts messages `M`, may fail to start with `E`, and requires `R`.
+ *
+ * @since 0.10.0
+ * @category models
+ */
+export interface RouterSpec<in M, out E, out R> {
+  /** The group of the routees that it starts. */
+  readonly routees: AnyGroup
+  /** Makes the ref of that group a router. */
+  readonly open: (ref: ActorRef<never>, routees: ReadonlyArray<ActorRef<never>>) => Effect.Effect<void>
+  /** These fields exist in the type only. */
+  readonly _M?: (message: M) => void
+  readonly _E?: E
+  readonly _R?: R
+}
+
+export type AnyRouter = RouterSpec<never, unknown, unknown>
+
+/**
  * When terminations of significant children stop the group: after `any` of them, or after `all`. Terminations that the
  * group itself caused do not count.
  *
@@ -235,9 +277,22 @@ export type AutoShutdown = "any" | "all"
  * @since 0.1.0
  * @category models
  */
-export interface Group<Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>> {
+export interface Group<Children extends ReadonlyArray<AnySpec>> extends AnyGroup {
+  /**
+   * Returns the group with one more child, which may use the refs of the earlier ones. `make` is called once for each
+   * spawn of the group, because those refs outlast restarts.
+   *
+   * @since 0.10.0
+   */
+  add<const Spec extends AnySpec>(make: (earlier: ChildRefs<Children>) => Spec): Group<readonly [...Children, Spec]>
+  /** A phantom: it exists in the type only. */
+  readonly _Children?: Children
+}
+
+/** A group without the types of its children. */
+export interface AnyGroup {
   readonly strategy: Strategy
-  readonly children: Children
+  readonly children: ReadonlyArray<AnySpec | ((earlier: never) => AnySpec)>
   readonly autoShutdown: AutoShutdown
   /** How long a stop waits for the handlers of all children together. Defaults to 5 seconds. */
   readonly shutdown?: Duration.Input | undefined
@@ -274,19 +329,25 @@ export interface ReceptionistService {
   readonly changes: <M>(key: Key<M>) => Stream.Stream<ReadonlyArray<ActorRef<M>>>
 }
 
-export type AnySpec = ChildSpec<string, never, unknown, unknown>
+type Leaf<M, E, R> = Behavior<M, E, R> | RouterSpec<M, E, R>
+type Nested<Children> = AnyGroup & { readonly _Children?: Children }
+
+type RefOf<B> = B extends Nested<infer Children extends ReadonlyArray<AnySpec>> ? GroupRef<Children>
+  : B extends Leaf<infer M, infer _E, infer _R> ? ActorRef<M>
+  : never
+
+/** The behaviours and routers of a tree. */
+type Leaves<B> = B extends Nested<infer Children extends ReadonlyArray<AnySpec>>
+  ? AnySpec extends Children[number] ? Leaf<never, unknown, unknown> : Leaves<Children[number]["behavior"]>
+  : B
+type ErrorOf<B> = B extends Leaf<infer _M, infer E, infer _R> ? E : never
+type ContextOf<B> = B extends Leaf<infer _M, infer _E, infer R> ? R : never
 
 export type ChildRefs<Children extends ReadonlyArray<AnySpec>> = {
-  readonly [Spec in Children[number] as Spec["id"]]: Spec extends ChildSpec<string, infer M, infer _E, infer _R> ?
-    ActorRef<M> :
-    never
+  readonly [Spec in Children[number] as Spec["id"]]: RefOf<Spec["behavior"]>
 }
-export type ChildrenError<Children extends ReadonlyArray<AnySpec>> = Children extends readonly [] ? never
-  : Children[number] extends ChildSpec<string, infer _M, infer E, infer _R> ? E
-  : never
-export type ChildrenContext<Children extends ReadonlyArray<AnySpec>> = Children extends readonly [] ? never
-  : Children[number] extends ChildSpec<string, infer _M, infer _E, infer R> ? R
-  : never
+export type ChildrenError<Children extends ReadonlyArray<AnySpec>> = ErrorOf<Leaves<Children[number]["behavior"]>>
+export type ChildrenContext<Children extends ReadonlyArray<AnySpec>> = ContextOf<Leaves<Children[number]["behavior"]>>
 
 /**
  * The options of one actor.
@@ -328,8 +389,11 @@ export interface ActorSystemService {
     behavior: Behavior<M, E, R>,
     options?: SpawnOptions
   ) => Effect.Effect<ActorRef<M>, E | SpawnError, R>
-  /** Starts a group and its children, in order. If one child fails to start, the others are stopped. */
-  readonly spawnGroup: <const Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>>(
+  /**
+   * Starts a group and its children, in order. If one child fails to start, the others are stopped. Inside an actor, the
+   * group is a child of that actor.
+   */
+  readonly spawnGroup: <const Children extends ReadonlyArray<AnySpec>>(
     group: Group<Children>,
     options?: { readonly name?: string | undefined }
   ) => Effect.Effect<GroupRef<Children>, SpawnError | ChildrenError<Children>, ChildrenContext<Children>>
@@ -367,11 +431,12 @@ export interface ActorSystemService {
 
 /**
  * A running group: the ref of the group and the refs of its children by id. They remain valid across restarts.
+ * A child that is a group has a `GroupRef` itself.
  *
  * @since 0.1.0
  * @category models
  */
-export interface GroupRef<Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>> {
+export interface GroupRef<Children extends ReadonlyArray<AnySpec>> {
   readonly ref: ActorRef<never>
   readonly children: ChildRefs<Children>
 }

@@ -1,24 +1,23 @@
 /**
  * The waits of one actor for another: for an answer, for room in a mailbox, or for a start or a stop. They form a graph,
  * and a cycle in it is a deadlock. Only the fiber that runs an actor's handlers and `initial` counts as that actor,
- * because nothing shows at once whether it awaits a fiber that it has forked.
+ * because nothing shows at once whether it awaits a fiber that it has forked. `stalls.ts` ends the cycles that lead
+ * through a restart or a termination.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { AskCycle } from "../ActorError.js"
-import type { Address } from "../DeathWatch.js"
+import type { Address, Terminated } from "../DeathWatch.js"
 import { actorOf, ownerOf } from "./actorFiber.js"
-import { admit, enter, roomOf, withdraw } from "./Capacity.js"
+import { admit, enter, maxExcess, roomOf, withdraw } from "./Capacity.js"
 import type { Cell } from "./Cell.js"
 import { Ask, type Target } from "./Envelope.js"
 import { type AnyFiber, askerOf, awaitAnswer, fork, interrupt, withFiber } from "./fiber.js"
+import { check, checkBehind, isWithin, onWait } from "./stalls.js"
 import { BUSY } from "./Status.js"
 import type { Tagged } from "./types.js"
-
-/** The number of messages by which an actor may exceed the capacity of its own mailbox. */
-const maxExcess = 65_536
 
 /**
  * Sends a request from a fiber and waits for the answer. The actor checks whether the asker was interrupted before it
@@ -26,7 +25,8 @@ const maxExcess = 65_536
  */
 export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effect.Effect<unknown, unknown> =>
   withFiber((fiber: AnyFiber) => {
-    const asker = actorOf(fiber)
+    const owner = ownerOf(fiber)
+    const asker = owner?.fiber === fiber ? owner : undefined
     const gone = askerOf(fiber)
     return awaitAnswer(fiber, gone, (resume) => {
       // the search and the wait are one step, or two actors could close a cycle at the same time and both miss it
@@ -38,8 +38,11 @@ export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effec
 
       const { deadlines, now } = cell.system.deadlinesOf(millis)
       const ask = new Ask(cell, message, resume, gone, deadlines, now + millis)
-      if (asker !== undefined) asker.asking = ask
+      if (owner === undefined) return cell.ask(ask)
+      ask.owner = owner
+      if (asker !== undefined || owner.extras?.closer === fiber) owner.asking = ask
       cell.ask(ask)
+      onWait(ask.target, ask)
     })
   })
 
@@ -50,7 +53,8 @@ export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effec
 export const tellWhenRoom = (cell: Cell, message: Tagged): Effect.Effect<void> => {
   const fiber = Fiber.getCurrent()
   const from = fiber && actorOf(fiber)
-  if (fiber !== undefined && from === undefined && ownerOf(fiber) === cell && !unawaited.has(fiber)) {
+  const owner = fiber && ownerOf(fiber)
+  if (fiber !== undefined && from === undefined && owner === cell && !unawaited.has(fiber)) {
     return tellFromFork(cell, message, fiber)
   }
   return Microtask.callback<void>((resume) => {
@@ -62,14 +66,16 @@ export const tellWhenRoom = (cell: Cell, message: Tagged): Effect.Effect<void> =
       if (chain !== undefined) return resume(Effect.die(new AskCycle({ chain })))
     }
 
-    const receivers = from === undefined ? undefined : (from.more.receivers ??= new Set())
+    const waiter = fiber && waiterOf(fiber)
+    const receivers = waiter === undefined ? undefined : (waiter.more.receivers ??= new Set())
     const onEntered = (): void => {
       receivers?.delete(cell)
       resume(Effect.void)
     }
-    const sender = { message, resume: onEntered, waiting: true }
+    const sender = { message, resume: onEntered, owner, waiting: true }
     receivers?.add(cell)
     enter(cell, sender)
+    onWait(cell, sender)
     return Effect.sync(() => {
       receivers?.delete(cell)
       withdraw(cell, sender)
@@ -95,7 +101,7 @@ const tellFromFork = (cell: Cell, message: Tagged, fiber: AnyFiber): Effect.Effe
       interrupt(timer)
       resume(Effect.void)
     }
-    const sender = { message, resume: onEntered, waiting: true }
+    const sender = { message, resume: onEntered, owner: cell, waiting: true }
     const watch = (before: unknown): Effect.Effect<void> =>
       Effect.flatMap(Effect.sleep(forkPatienceMillis), () => {
         if (cell.status !== BUSY || cell.current !== before) return watch(cell.current)
@@ -108,13 +114,14 @@ const tellFromFork = (cell: Cell, message: Tagged, fiber: AnyFiber): Effect.Effe
       })
     const timer = fork(cell.inherited, watch(current))
     enter(cell, sender)
+    onWait(cell, sender)
     return Effect.sync(() => {
       interrupt(timer)
       withdraw(cell, sender)
     })
   })
 
-/** Returns the wait for the start or the stop of `cell`, which `begin` creates. Records it if the caller is an actor. */
+/** Returns the wait for the start of `cell`, which `begin` creates. Records it if the caller is an actor. */
 export const attending = <A, E>(cell: Cell, begin: () => Effect.Effect<A, E>): Effect.Effect<A, E> => {
   const actor = actorHere()
   if (actor === undefined) return begin()
@@ -128,6 +135,60 @@ export const attending = <A, E>(cell: Cell, begin: () => Effect.Effect<A, E>): E
       more.attended = undefined
     })
   )
+}
+
+/**
+ * Calls `begin`, and waits until an actor has terminated. Returns what `otherwise` makes of the calling actor, if the
+ * termination would have to wait for that one.
+ */
+export const awaitEnd = <A>(
+  cell: Cell,
+  begin: () => void,
+  otherwise: (caller: Cell) => Effect.Effect<A>
+): Effect.Effect<Terminated | A> =>
+  withFiber((fiber) =>
+    Microtask.callback<Terminated | A>((resume) => {
+      if (cell.terminated !== undefined) return resume(Effect.succeed(cell.terminated))
+      const caller = "siblings" in cell ? waiterOf(fiber) : undefined
+      if (caller !== undefined && isWithin(caller, cell)) {
+        begin()
+        return resume(otherwise(caller))
+      }
+
+      const watcher = (terminated: Terminated): void => {
+        forget()
+        resume(Effect.succeed(terminated))
+      }
+      const forget = (): void => {
+        if (caller !== undefined) caller.more.attended = caller.more.endWait = undefined
+      }
+      const leave = (): void => {
+        forget()
+        cell.watchers?.delete(watcher)
+      }
+      if (caller !== undefined) {
+        admitSenders(caller)
+        caller.more.attended = cell
+        caller.more.endWait = () => {
+          leave()
+          resume(otherwise(caller))
+        }
+        // an actor that runs nothing waits for nobody, and its later waits are checked when they begin
+        if (cell.status >= BUSY || (cell.children?.size ?? 0) > 0) {
+          check(caller)
+          checkBehind(cell)
+        }
+      }
+      ;(cell.watchers ??= new Set()).add(watcher)
+      begin()
+      return Effect.sync(leave)
+    })
+  )
+
+/** Returns the actor whose handlers, `stopping` or finalizers run in this fiber. */
+const waiterOf = (fiber: AnyFiber): Cell | undefined => {
+  const owner = ownerOf(fiber)
+  return owner?.fiber === fiber || owner?.extras?.closer === fiber ? owner : undefined
 }
 
 const actorHere = (): Cell | undefined => {
@@ -145,10 +206,8 @@ const admitSenders = (cell: Cell): void => {
 
 /** Whether `sender` is the receiver, or belongs to an actor for whose start or stop the receiver waits. */
 const isAwaitedBy = (receiver: Cell, sender: Cell): boolean => {
-  for (let at: Cell | undefined = sender; at !== undefined; at = at.parent) {
-    if (at === receiver.extras?.attended) return true
-  }
-  return sender === receiver
+  const attended = receiver.extras?.attended
+  return sender === receiver || (attended !== undefined && isWithin(sender, attended))
 }
 
 /** Adds a message beyond the capacity. It overtakes the senders that wait, and none of them is its own. */
@@ -191,7 +250,7 @@ const cycle = (waiter: Cell, target: Target): ReadonlyArray<Address> | undefined
   return [waiter.address, ...chain.toReversed()]
 }
 
-/** Returns the actors that must go on before this one can. A stop is not such a wait, because it has a deadline. */
+/** Returns the actors that must go on before this one can. A wait for a termination is left to `stalls.ts`. */
 const awaitedBy = ({ asking, extras, status }: Target): ReadonlyArray<Target> => {
   if (status !== BUSY) return []
   if (asking?.pending === true) return asking.isForwarded ? [] : [asking.target]

@@ -11,6 +11,7 @@ import { constUndefined, identity } from "effect/Function"
 import { createHash } from "node:crypto"
 import { withDigest } from "../../../../fibers/digests.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
+import { throwUncaught } from "../../../../fibers/programEnd.js"
 import * as Durations from "../../../../time/Durations.js"
 
 /** Returns its argument, or undefined in a mode that goes without it. */
@@ -86,10 +87,7 @@ export const production: Mode = {
   ofHost: identity,
   outside: identity,
   lastingKey: ({ key }) => key,
-  crash: (error) =>
-    void setImmediate(() => {
-      throw error
-    })
+  crash: throwUncaught
 }
 
 /** WebCrypto computes the id of an execution in a thread, and a test cannot see that a job is waiting for it. */

@@ -243,7 +243,7 @@ export class Observer implements Narrator {
     const after = this.snapshot(actor)
     const changes = step.before === undefined || after === undefined ? [] : changesOf(step.before, after)
     const stashed = cell.extras?.stash.at(-1)
-    const isStashed = (stashed instanceof Ask ? stashed.message : stashed) === step.message
+    const isStashed = (stashed instanceof Ask || stashed instanceof Note ? stashed.message : stashed) === step.message
     if (isStashed && step.send !== undefined) this.post.add(cell, step.message, step.send)
     const ends = [...isStashed ? ["stashes it"] : [], ...remark === undefined ? [] : [remark]]
     if (changes.length + ends.length > 0) {

@@ -79,7 +79,8 @@ const install = Globals.shared(() => {
         return observer === undefined ? real.call(this, cell) : observer.start(cell, () => real.call(this, cell))
       }),
     before(system, "deadLetter", (observer, self: SystemImpl, ...letter: Parameters<SystemImpl["deadLetter"]>) => {
-      observer.onDeadLetter(self, ...letter)
+      const [to, message, reason] = letter
+      observer.onDeadLetter(self, to, message, reason)
     }),
     before(system, "ended", (observer, _: SystemImpl, cell: Cell) => observer.onTerminated(cell)),
     ...watchSends(RemoteRef.prototype),
