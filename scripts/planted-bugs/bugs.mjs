@@ -440,6 +440,34 @@ export const bugs = [
     needs: ["actors", "long faults"]
   },
   {
+    name: "nested-group-ends-in-start-order",
+    file: `${actor}/GroupLifecycle.ts`,
+    at: "Effect.forEach(«children.toReversed()», end",
+    bug: "children",
+    needs: ["trees of supervisors"]
+  },
+  {
+    name: "restart-waits-for-its-asker",
+    file: `${actor}/stalls.ts`,
+    at: "«cell.group?.addAwaited?.(cell, awaited)»",
+    bug: "undefined",
+    needs: ["trees of supervisors"]
+  },
+  {
+    name: "pool-gives-up-unnoticed",
+    file: `${actor}/GroupLifecycle.ts`,
+    at: "if («cell.parent !== undefined») crash",
+    bug: "false",
+    needs: ["trees of supervisors"]
+  },
+  {
+    name: "begun-request-has-not-run",
+    file: `${actor}/CellImpl.ts`,
+    at: "entry.mayHaveRun = «true»",
+    bug: "false",
+    needs: ["trees of supervisors"]
+  },
+  {
     name: "remote-tell-never-waits",
     file: `${actor}/remote/Peer.ts`,
     at: "«this.tells.offer(to, message)»",

@@ -185,6 +185,30 @@ describe("law 77", () => {
       }).pipe(local)
   )
 
+  it.effect("a failed start does not wait for a finalizer that asks the spawner", () =>
+    Effect.gen(function*() {
+      const outcomes: Array<string> = []
+      const parent = yield* ActorSystem.spawn(scribe([], "parent"))
+      const child = scribe([], "child", {
+        initial: () => Effect.andThen(Effect.addFinalizer(() => asking(outcomes, parent)), Effect.fail("no"))
+      })
+      yield* tell(parent, new Do({ step: (n, self) => Effect.as(Effect.ignore(self.spawn(child)), n) }))
+      yield* expectPrompt(ask(parent, new Count()))
+      expect(outcomes).toEqual([refused])
+    }).pipe(local))
+
+  it.effect("a sibling that has begun again waits for a later one as usual", () =>
+    Effect.gen(function*() {
+      const outcomes: Array<string> = []
+      const { children } = yield* ActorSystem.spawnGroup(Supervision.group({
+        strategy: "one-for-all",
+        children: [{ id: "a", behavior: scribe([], "a") }, { id: "b", behavior: scribe([], "b") }]
+      }))
+      yield* Effect.all([tell(children.a, crash()), tell(children.a, doing(asking(outcomes, children.b)))])
+      yield* expectPrompt(ask(children.a, new Count()))
+      expect(outcomes).toEqual(["answered"])
+    }).pipe(local))
+
   it.effect("two actors that stop each other both end", () =>
     Effect.gen(function*() {
       const system = yield* ActorSystem.ActorSystem

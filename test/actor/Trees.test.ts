@@ -97,6 +97,19 @@ describe("law 74: a nested group", () => {
     }).pipe(local))
 })
 
+it.effect("law 31: a stop during a restart waits for the finalizers that the restart has begun", () =>
+  Effect.gen(function*() {
+    const initial = () => Effect.as(Effect.addFinalizer(() => Effect.sleep(1_000)), 0)
+    const ref = yield* ActorSystem.spawn(scribe([], "a", { initial }), { supervision: Supervision.restart() })
+    const { children } = yield* ActorSystem.spawnGroup(treeOf([], "one-for-all", { c: { initial } }))
+    yield* Effect.all([crashes(ref), crashes(children.a)])
+    const stops = yield* Effect.forEach([ref, children.inner.ref], (ref) => Effect.forkChild(ActorSystem.stop(ref)))
+    yield* pass(999)
+    expect(yield* Effect.forEach(stops, isDone)).toEqual([false, false])
+    yield* pass(1)
+    expect(yield* Effect.forEach(stops, isDone)).toEqual([true, true])
+  }).pipe(local))
+
 describe("law 75: a group that gives up", () => {
   const restarts = {
     "one-for-one": ["-c.1", "-b.2", "+b.3", "+c.2"],

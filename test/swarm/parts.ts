@@ -21,6 +21,7 @@ import { elections } from "./workloads/locks/elections.js"
 import { locks } from "./workloads/locks/locks.js"
 import { machine } from "./workloads/machine.js"
 import { store } from "./workloads/store.js"
+import { trees } from "./workloads/trees/trees.js"
 
 export const foundations: ReadonlyArray<Foundation> = [
   raft,
@@ -63,7 +64,9 @@ export const groups: ReadonlyArray<Workload> = [
   divergence,
   editedApply,
   reentry,
-  crashes
+  crashes,
+  trees,
+  trees
 ]
 
 /** Draws at most one of the `groups` that fits beside the main workloads. */

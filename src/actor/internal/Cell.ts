@@ -134,7 +134,7 @@ export interface System {
   readonly closing: boolean
   /** The time for which the closing system has let its actors work on, before it began to stop them. */
   readonly settlingMillis: number
-  /** The actors that wait for their restart or for a termination, while others wait for them. See `stalls.ts`. */
+  /** The actors that wait for their restart or for another actor, while others wait for them. See `stalls.ts`. */
   readonly stalled: Set<Cell>
   /** Returns the list of asks with this timeout, and the current time. */
   deadlinesOf(millis: number): { readonly deadlines: Deadlines<Ask>; readonly now: number }

@@ -21,7 +21,7 @@ import type { Awaited, Cell, GroupLifecycle } from "./Cell.js"
 import { Children } from "./Children.js"
 import { crash } from "./escalation.js"
 import { type AnyFiber, fork, interrupt } from "./fiber.js"
-import { beginInstance, endBeforeRestart, endIfStopped, finish, stop, stopAndWait } from "./Lifecycle.js"
+import { beginInstance, endBeforeRestart, endIfStopped, finish, isBeginning, stop, stopAndWait } from "./Lifecycle.js"
 import { forgetOwed } from "./MailboxSlowPath.js"
 import { Restarts } from "./Restarts.js"
 import { check, checkAll } from "./stalls.js"
@@ -126,7 +126,7 @@ export class GroupImpl implements GroupLifecycle {
     for (const other of this.ending) awaited.ending.push(other)
     let { beginning } = this
     while (beginning !== undefined && groups.has(beginning)) beginning = groups.get(beginning)!.beginning
-    if (beginning !== undefined) awaited.beginning.push(beginning)
+    if (beginning !== undefined && isBeginning(beginning)) awaited.beginning.push(beginning)
     if (cell.status === GATED) cell.group?.addAwaited?.(cell, awaited)
   }
 
@@ -141,7 +141,11 @@ export class GroupImpl implements GroupLifecycle {
 
   /** The backoff of this child does not delay the others. */
   private restartAlone(child: Cell, reason: Reason): void {
-    supervise(child, Effect.suspend(() => this.restart(child, reason, "alone")), () => endIfStopped(child))
+    supervise(child, Effect.suspend(() => this.restart(child, reason, "alone")), () => {
+      endIfStopped(child)
+      // after the group has given up, the child waits for its siblings
+      if (child.status === GATED && child.verdict !== undefined) checkAll(child.system)
+    })
   }
 
   private startWork(): void {
@@ -251,6 +255,7 @@ export class GroupImpl implements GroupLifecycle {
 
   private wait(child: Cell, register: () => void): Effect.Effect<boolean> {
     return Microtask.callback<boolean>((resume) => {
+      this.wake(child, "crashed") // an earlier restart, which that of the whole group has overtaken
       this.waiters.set(child, (isFine) => resume(Effect.succeed(isFine)))
       register()
     })
@@ -270,6 +275,7 @@ export class GroupImpl implements GroupLifecycle {
     const cause = reason._tag === "Failed" ? reason.cause : Cause.die(new Error(`${child.path} has stopped too often`))
     cell.verdict = { _tag: "Failed", cause }
     if (cell.stopRequested) return
+    checkAll(cell.system) // its children now wait for the group above
 
     const error = new ActorFailed({ address: cell.address, reason: cell.verdict })
     if (this.isStarting) stop(cell, cell.options.shutdownMillis) // the spawn fails

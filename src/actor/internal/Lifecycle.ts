@@ -25,7 +25,7 @@ import type { Children } from "./Children.js"
 import { type AnyExit, type AnyFiber, closeEmpty, ended, fork, interrupt, type References } from "./fiber.js"
 import { disposeAll, forgetOwed, poison } from "./MailboxSlowPath.js"
 import { Restarts } from "./Restarts.js"
-import { check } from "./stalls.js"
+import { check, checkAll } from "./stalls.js"
 import { BUSY, CLOSED, GATED, IDLE, READY } from "./Status.js"
 import { hasBacklog, timeLeft } from "./stops.js"
 import type { Directive } from "./types.js"
@@ -45,10 +45,12 @@ type Decision = Directive | { readonly defect: unknown }
 /** The decisions that were made in a fiber that still has to end. */
 const decisions = new WeakMap<Cell, Decision>()
 
+/** Whether the `initial` of an actor has not returned a state yet. */
+export const isBeginning = (cell: Cell): boolean => cell.extras?.starter !== undefined || beginning.has(cell)
+
 /** Decides about a crash in a handler while its fiber still runs. Unless the actor resumes, `onExit` follows. */
 export const resumesAfter = (cell: Cell, cause: Cause.Cause<unknown>): boolean => {
-  const isStarting = cell.extras?.starter !== undefined || beginning.has(cell)
-  if (cell.status === CLOSED || isStarting || Cause.hasInterruptsOnly(cause)) return false
+  if (cell.status === CLOSED || isBeginning(cell) || Cause.hasInterruptsOnly(cause)) return false
   poison(cell, { _tag: "Failed", cause })
   if (cell.stopRequested && !hasBacklog(cell)) return false
 
@@ -324,7 +326,8 @@ export const finish = (cell: Cell, reason: Reason): void => {
   cell.extras?.onFinish?.()
   const { stopping } = cell.definition
   const exit = reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void
-  if (stopping === undefined && isBare(cell, exit)) {
+  const isEnding = cell.extras !== undefined && endings.has(cell) // for a restart that does not come any more
+  if (stopping === undefined && !isEnding && isBare(cell, exit)) {
     cell.self?.end()
     return terminate(cell, reason)
   }
@@ -366,6 +369,7 @@ const failStart = (cell: Cell, exit: AnyExit): void => {
   cell.group?.gone(cell)
   if (cell.extras?.deadline !== undefined) interrupt(cell.extras.deadline)
   disposeAll(cell, reason)
+  checkAll(cell.system) // the spawner now waits for the children and finalizers
   const path = cell.path
   fork(
     cell.inherited,

@@ -1,7 +1,7 @@
 /**
  * Keeps a restart or a stop from waiting for an actor that is waiting for it.
  *
- * An actor is *stalled* while it waits for its restart, or for the termination of another actor. It takes no message until
+ * An actor is *stalled* while it waits for its restart, or for the start or the termination of another actor. It takes no message until
  * certain instances have ended or begun. If one of those waits for it, directly or through other actors, that wait is
  * ended: an ask fails, a tell enters beyond the capacity, and a wait for its termination is given up.
  *
@@ -15,7 +15,7 @@ import type { Awaited, Cell, Sender, System } from "./Cell.js"
 import { Ask, type Target } from "./Envelope.js"
 import { soon } from "./fiber.js"
 import { deadLetter, endAsk, lapse } from "./MailboxSlowPath.js"
-import { BUSY, GATED } from "./Status.js"
+import { BUSY, CLOSED, GATED } from "./Status.js"
 
 type Wait = Ask | Sender
 
@@ -38,7 +38,7 @@ export const checkBehind = (first: Cell): void => {
   }
 }
 
-/** Called when a group has begun to wait for other instances. */
+/** Called when a restart, a stop or a start has begun to wait for other instances. */
 export const checkAll = (system: System): void => system.stalled.forEach(check)
 
 const due = new WeakSet<Cell>()
@@ -67,12 +67,16 @@ const ownerOf = (wait: Wait) => wait.owner as Cell | undefined // only an actor 
 
 const isOpen = (wait: Wait): boolean => wait instanceof Ask ? wait.isWanted() && !wait.isForwarded : wait.waiting
 
-const isStalled = ({ extras, status }: Cell): boolean => status === GATED || extras?.endWait !== undefined
+const isStalled = ({ extras, status }: Cell): boolean => status === GATED || extras?.attended !== undefined
 
 /** Returns the instances for which an actor is stalled. */
 const awaitedBy = (cell: Cell): Awaited => {
   const awaited: Awaited = { ending: [], beginning: [] }
-  if (cell.extras?.endWait !== undefined) awaited.ending.push(cell.extras.attended!)
+  const attended = cell.extras?.attended
+  // a start that has failed ends like a stop
+  if (attended !== undefined && (cell.more.endWait !== undefined || attended.status === CLOSED)) {
+    awaited.ending.push(attended)
+  }
   if (cell.status === GATED) {
     awaited.ending.push(cell)
     cell.group?.addAwaited?.(cell, awaited)
@@ -132,6 +136,6 @@ const end = (stalled: Cell, wait: Wait): void => {
 }
 
 const reasonOf = ({ extras, status }: Cell, asker: Cell): Reason => {
-  const what = status === GATED ? "its restart" : `it awaits the end of ${extras?.attended?.path}, which`
+  const what = status === GATED ? "its restart" : `it waits for ${extras?.attended?.path}, which`
   return { _tag: "Failed", cause: Cause.die(new Error(`${what} is waiting for the asker, ${asker.path}`)) }
 }
