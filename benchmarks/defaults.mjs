@@ -17,6 +17,8 @@ import { copyPackage } from "./harness/earlier.ts"
 
 const rounds = 9
 const roundMillis = 700
+// each call of Effect.gen leaves garbage in the old generation, and a round must span several of its collections
+const longRoundMillis = 3_000
 const warmUpMillis = 3_000
 
 const root = fileURLToPath(new URL("..", import.meta.url))
@@ -64,12 +66,13 @@ const threeNodes = async (checkout) => {
 const median = (numbers) => numbers.toSorted((a, b) => a - b)[numbers.length >> 1]
 
 const compare = async (name, workload, ours, theirs, floor = 0.7) => {
+  const millis = workload === "ring-gen" ? longRoundMillis : roundMillis
   for (const node of [ours, theirs]) await request(node, { workload, millis: warmUpMillis })
   const pairs = []
   for (let round = 0; round < rounds; round++) {
     const rates = new Map()
     for (const node of round % 2 === 0 ? [ours, theirs] : [theirs, ours]) {
-      rates.set(node, await request(node, { workload, millis: roundMillis }))
+      rates.set(node, await request(node, { workload, millis }))
     }
     pairs.push({ own: rates.get(ours), earlier: rates.get(theirs) })
   }
