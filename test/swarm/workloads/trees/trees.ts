@@ -70,7 +70,7 @@ class Trial {
   private readonly mailbox: Mailbox.Mailbox
   private crashRate = 0
   private jobs = 0
-  private isStopping = (_: Node): boolean => false
+  private isStopping: (node: Node) => boolean = () => false
 
   constructor(run: Run, private readonly draws: Draws, name: string) {
     this.root = drawTree(draws)
