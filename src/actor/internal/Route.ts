@@ -88,6 +88,8 @@ const choiceOf = (
  */
 const isThere = (cell: Cell): boolean => cell.accepting !== false
 
+const isReachable = (routee: Cell): boolean => !(routee instanceof RemoteRef) || routee.isReachable
+
 const inTurn = (routees: Routees): Choose => {
   let turn = 0
   return (_, isFit) => {
@@ -166,7 +168,7 @@ const refuse = (router: Cell, entry: Tagged): Verdict => {
 
 const toOne = (router: Cell, choose: Choose): Entrance => {
   const isOther = (routee: Cell) => routee !== router && isThere(routee)
-  const isNear = (routee: Cell) => isOther(routee) && (!(routee instanceof RemoteRef) || routee.isReachable)
+  const isNear = (routee: Cell) => isOther(routee) && isReachable(routee)
   // if no routee is reachable, one of them reports that
   const find = (message: Tagged) => isThere(router) ? choose(message, isNear) ?? choose(message, isOther) : undefined
   return {
@@ -207,7 +209,7 @@ export const subscriberOf = (cell: Cell): Cell => (cell as { readonly asSubscrib
 /** Like `offer`, but where that would wait for an unreachable node, the message leaves as with `unsafeTell`. */
 const offerIfReachable = (routee: Cell, message: Tagged): Effect.Effect<void> | undefined => {
   const wait = routee.offer(message)
-  if (wait === undefined || !(routee instanceof RemoteRef) || routee.isReachable) return wait
+  if (wait === undefined || isReachable(routee)) return wait
   routee.tell(message)
   return undefined
 }
