@@ -2,6 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
+import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { makeEnd, throwUncaught } from "../../fibers/programEnd.js"
 import * as Durations from "../../time/Durations.js"
 import { ActorFailed } from "../ActorError.js"
@@ -38,7 +39,11 @@ export const crash = (cell: Cell, error: ActorFailed): void => {
 export const endProgramOnFailure = (cell: Cell): Effect.Effect<void, never, Scope.Scope> =>
   Effect.flatMap(makeEnd(throwUncaught), (end) => {
     const watcher: Watcher = (terminated) => {
-      if (terminated.reason._tag === "Failed") end(new ActorFailed(terminated))
+      if (terminated.reason._tag !== "Failed") return
+      const error = new ActorFailed(terminated)
+      // `runMain` reports no error of a fiber that was interrupted
+      fork(cell.inherited, ObservedLog.error(`the program ends, because ${error.message}`))
+      end(error)
     }
     if (cell.terminated !== undefined) watcher(cell.terminated)
     else (cell.watchers ??= new Set()).add(watcher)
