@@ -63,10 +63,15 @@ interface Acquisition {
 /** By the fiber of the `acquire`, by its Scope, and by the consensus service of its node. */
 const byOwner = new WeakMap<object, Set<Acquisition>>()
 
-/** The leases of virtual actors, by the list that contains their activations. One also holds for their children and forks. */
-export const leases = new WeakMap<object, HeldLock>()
+/** The lease under which a host runs virtual actors. Durable actors accept calls under it, and fence them. */
+export interface Lease extends HeldLock {
+  readonly holder: Holder
+}
 
-const leaseOf = (fiber: AnyFiber): HeldLock | undefined => {
+/** The leases, by the list that contains their activations. One also holds for the children and forks of those. */
+export const leases = new WeakMap<object, Lease>()
+
+const leaseOf = (fiber: AnyFiber): Lease | undefined => {
   let actor = ownerOf(fiber)
   while (actor?.parent !== undefined) actor = actor.parent
   return actor && leases.get(actor.siblings)
@@ -125,6 +130,12 @@ export const heldBy = (fiber: AnyFiber, node?: object): ReadonlyArray<HeldLock> 
   return [...new Set(found)].filter((lock) =>
     left?.includes(lock) !== true && (lock.isLost ? !isRegained(lock) : !lock.isOver)
   )
+}
+
+/** Returns the lease among the locks of a fiber. */
+export const leaseHeldBy = (fiber: AnyFiber): Lease | undefined => {
+  const lease = leaseOf(fiber)
+  return lease !== undefined && heldBy(fiber).includes(lease) ? lease : undefined
 }
 
 /** Runs an effect as if the present locks were not held. */

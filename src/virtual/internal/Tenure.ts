@@ -261,6 +261,7 @@ export class Tenure implements Home, Local {
   /** Ends all activations. Their `stopping` may run until `cutoff`. */
   lose(cutoff: number): void {
     const { site } = this
+    this.fence.freeze()
     this.phase = "lost"
     this.lostCutoff = Math.min(cutoff, this.lostCutoff)
     this.predecessors.clear()

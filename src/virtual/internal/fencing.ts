@@ -1,12 +1,12 @@
 /**
- * Protects replicated machines from the writes of an activation whose host has lost its lease. A tenure acts as the session
+ * Protects machines and durable actors from the writes of an activation whose host has lost its lease. A tenure acts as the session
  * of a lock (`core/internal/fence.ts`). Its fence says that all earlier tenures of the partition have ended, except those
  * that still run some ids.
  */
 import * as Effect from "effect/Effect"
 import { admits, type Fence } from "../../core/internal/fence.js"
 import * as Microtask from "../../fibers/Microtask.js"
-import type { Fences, HeldLock, Holder, Introduction } from "../../services/internal/heldLocks.js"
+import type { Fences, Holder, Introduction, Lease } from "../../services/internal/heldLocks.js"
 import * as Durations from "../../time/Durations.js"
 import type { Site } from "./Site.js"
 
@@ -25,7 +25,7 @@ interface Fenced {
 
 const sessionOf = (epoch: number): number => epoch * revisionsPerEpoch
 
-export class TenureFence implements HeldLock {
+export class TenureFence implements Lease {
   readonly name = "host of this virtual actor"
   readonly isTerm = true
   /** The commands of a tenure share it, so that a batch names it once. */
@@ -55,6 +55,11 @@ export class TenureFence implements HeldLock {
     }
     if (this.last?.fence.revision === fence.revision) return this.last
     return this.last = { service: `virtual actors/${partition}`, session, fence, replaces: 0 }
+  }
+
+  /** Call it before a lost tenure forgets its predecessors. Its last writes would otherwise fence those that still run. */
+  freeze(): void {
+    this.last = this.holder
   }
 
   introduce(fences: Fences | undefined, timeout: number): Effect.Effect<Introduction | undefined, "Unreachable"> {

@@ -9,6 +9,7 @@ import type * as Cause from "effect/Cause"
 import type * as Effect from "effect/Effect"
 import type { CollectionSchemas } from "../../../actor/declare/internal/collections.js"
 import type { Tagged } from "../../../actor/internal/types.js"
+import type { Holder } from "../../../services/internal/heldLocks.js"
 import type { Actor, Admission, Arrival, FailureHooks, MailboxItem, Stopping } from "./activation/types.js"
 import type { Environment } from "./partition/Environment.js"
 import type { Delivery, Epoch } from "./partition/Epoch.js"
@@ -69,6 +70,8 @@ export interface Feature extends FailureHooks {
   open?(partition: Partition): void
   /** Handlers for the requests from other nodes that are not messages for a mailbox. */
   readonly requests?: RequestHandlers
+  /** A message or a request of a virtual actor has arrived. Returns true if the feature has declined it. */
+  receiveFenced?(epoch: Epoch, delivery: Delivery, body: records.Body, holder: Holder): boolean
   /** A call or a send has arrived. Returns true if the feature takes it over, to answer it or to offer it later. */
   receive?(partition: Partition, item: Arrival): boolean
   /** Does the work that is due. Returns the milliseconds until more is, so that an idle node can rest. */

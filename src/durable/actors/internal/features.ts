@@ -6,6 +6,7 @@ import { Conversions } from "./deploys/Conversions.js"
 import { Events } from "./events/Events.js"
 import type { Feature, Host } from "./Feature.js"
 import { Fences } from "./fences/Fences.js"
+import { LeaseFences } from "./fences/LeaseFences.js"
 import { Indexes } from "./indexes/Indexes.js"
 import { Jobs } from "./jobs/Jobs.js"
 import { KeptStates } from "./kept-states/KeptStates.js"
@@ -51,6 +52,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
   // The parts of a step write in this order, and each sees the writes of those before it.
   return {
     fences: new Fences(), // before the quarantine, which takes a call that it admits to have begun
+    leaseFences: new LeaseFences(), // for the same reason
     quarantine,
     collections, // before the indexes, whose JSON names the collections that the step leaves
     indexes: new Indexes(host, collections),

@@ -30,6 +30,10 @@ export class CallItem extends Item implements Arrival, WaitingCall {
     this.blocked = delivery.call.blocked
   }
 
+  get holder(): WaitingCall["holder"] {
+    return this.delivery.call.holder
+  }
+
   identity(): Identity {
     return this.key?.identity() ?? { name: callIdOf(this.delivery.call) }
   }

@@ -144,6 +144,8 @@ export class Hosting<Features extends Record<string, Feature> = Record<string, F
       this.env.tasks.warn("body", `a message cannot be read, and is declined: ${textOf(error)}`)
       return epoch.decline(delivery, "Unsupported", textOf(error))
     }
+    const { holder } = delivery.call
+    if (holder !== undefined && this.features.some((one) => one.receiveFenced?.(epoch, delivery, body, holder))) return
     if (body._tag !== "Message") {
       const { _tag } = body
       const handler = this.features.find(({ requests }) => requests?.[_tag])?.requests![_tag]

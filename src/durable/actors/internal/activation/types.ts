@@ -3,6 +3,7 @@ import type * as Cause from "effect/Cause"
 import type * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
+import type { Holder } from "../../../../services/internal/heldLocks.js"
 import type { Delivery } from "../partition/Epoch.js"
 import type * as records from "../rows/records.js"
 import type { PreparedStep } from "../rows/transactions.js"
@@ -53,6 +54,8 @@ export interface WaitingCall extends Call {
   key: CallKey | undefined
   /** The running steps that wait for this call, by which a deadlock is found. */
   blocked: ReadonlyArray<string> | undefined
+  /** The lease of the virtual actor that calls. */
+  readonly holder: Holder | undefined
 }
 
 /**

@@ -9,6 +9,7 @@ import { isImporter, obstacleOf } from "../../../../protocols/durable-actors/Imp
 import { nextSequence } from "../../../../protocols/durable-actors/Lanes.js"
 import type { Answer, Call } from "../../../../protocols/durable-actors/Types.js"
 import { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
+import { type Lease, leaseHeldBy } from "../../../../services/internal/heldLocks.js"
 import { Refused } from "../errors.js"
 import type { Environment } from "../partition/Environment.js"
 import { callIdOf } from "../partition/Epoch.js"
@@ -42,6 +43,8 @@ interface Waiting {
   readonly from: string | undefined
   readonly blocked: OutgoingCall["blocked"]
   readonly isVerdict: boolean
+  /** Set if a virtual actor calls. */
+  readonly lease: Lease | undefined
   readonly partition: number
   readonly body: Uint8Array
   sequence: number
@@ -71,6 +74,15 @@ const unknownIn = (bytes: Uint8Array): string | undefined => {
 /** Whether a refused call may have been executed. One without a deadline always has a receipt. */
 const isInDoubt = (waiting: Waiting, { epoch }: Answer<Uint8Array>, reason: records.Refusal, detail: string): boolean =>
   epoch !== waiting.firstEpoch && waiting.deadline < Infinity && mayHideExecution(waiting.body, reason, detail)
+
+const refusalUnder = (lease: Lease | undefined): Refused | undefined =>
+  lease?.isLost === true
+    ? new Refused({
+      reason: "Unreachable",
+      detail: "the calling virtual actor has lost its lease, and its id may run at another host by now. " +
+        "Wrap a call that needs no protection in DistributedLock.unfenced"
+    })
+    : undefined
 
 /** A Map of V8 keeps deleted values until a major collection, and with `resume` they would keep the whole fiber. */
 const end = (waiting: Waiting, result: Result): void => {
@@ -112,14 +124,17 @@ export class Caller {
     return withFiber((fiber: AnyFiber) => {
       checkRequest(fiber.context, outgoing.body)
       const asker = askerOf(fiber)
-      return awaitAnswer(fiber, asker, (resume) => this.begin(outgoing, asker, resume)) as Result // `begin` resumes it with one
+      const lease = this.env.tenant && leaseHeldBy(fiber)
+      // `begin` resumes it with a result
+      return awaitAnswer(fiber, asker, (resume) => this.begin(outgoing, asker, lease, resume)) as Result
     })
   }
 
-  private begin(outgoing: OutgoingCall, asker: Asker | undefined, resume: Waiting["resume"]): void {
+  private begin(outgoing: OutgoingCall, asker: Asker | undefined, lease: Lease | undefined, resume: Waiting["resume"]): void {
     const { blocked, body, callee, from, isVerdict = false, partition, timeout } = outgoing
     const { driver, membership, tasks } = this.env
-    if (this.problem !== undefined) return resume(this.failure({ body, callee }, this.problem))
+    const problem = this.problem ?? refusalUnder(lease)
+    if (problem !== undefined) return resume(this.failure({ body, callee }, problem))
     // the call would only wait for its deadline, and end without naming the cause
     const rivalry = from === undefined ? this.env.timelines.problem ?? this.env.store.services?.rivalry() : undefined
     if (rivalry !== undefined) {
@@ -141,6 +156,7 @@ export class Caller {
       sequence,
       blocked,
       isVerdict,
+      lease,
       beganAt,
       deadline: beganAt + timeout,
       resume,
@@ -214,12 +230,13 @@ export class Caller {
     const waiting = this.waiting.get(this.keyOf(call))
     const timeout = (waiting?.deadline ?? -Infinity) - this.env.tasks.now()
     if (waiting === undefined || timeout <= 0 || this.needsStamp(waiting)) return undefined
+    if (waiting.lease?.isLost === true) return undefined
     waiting.isSent = true
     waiting.firstEpoch ??= call.epoch
     if (waiting.from !== undefined) this.env.journal?.sent?.(callIdOf(call), addressOf(waiting.from))
     const blocked = waiting.isAbandoned === true ? [] : waiting.blocked?.list()
     if (blocked !== undefined) waiting.last = { call, blocked: String(blocked) }
-    return { timeout, blocked }
+    return { timeout, blocked, holder: waiting.lease?.holder }
   }
 
   onAnswer(answer: Answer<Uint8Array>): void {
@@ -285,7 +302,7 @@ export class Caller {
     const { driver, tasks } = this.env
     const time = tasks.now()
     for (const waiting of this.waiting.values()) {
-      const problem = this.problem ?? this.rivalryFor(waiting)
+      const problem = this.problem ?? this.rivalryFor(waiting) ?? refusalUnder(waiting.lease)
       const now = problem === undefined ? time : Infinity
       const { deadline, unknown } = waiting
       const { epoch, owner } = driver.state.routes[waiting.partition]!

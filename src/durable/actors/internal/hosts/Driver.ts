@@ -37,16 +37,23 @@ export interface Listener {
   readonly onWork: () => void
 }
 
+/** The caller of a transaction, as its parts name it. */
+export interface Principal {
+  /** The monotonic time until which it waits, or Infinity. */
+  readonly deadline: number
+  readonly holder: Terms["holder"]
+}
+
 const unused = (): never => {
   throw new Error("the protocol of durable actors does not use this effect")
 }
 
 export class Driver {
   /**
-   * Monotonic deadlines for calls and sends that are themselves repeated without end, by their bodies. The receiver gets the time
-   * that is left as the `timeout` of the call. A deadline is not stored, so the next owner of an outbox sends none.
+   * The callers for which calls and sends go on, although these are repeated without end, by their bodies. The receiver gets
+   * their terms. Those are not stored, so the next owner of an outbox sends none.
    */
-  readonly deadlines = new WeakMap<V, number>()
+  readonly principals = new WeakMap<V, Principal>()
   state: Protocol.State<V>
   endpoint: Endpoint<Protocol.PeerMessage<V>> | undefined = undefined
   readonly link: StoreLink
@@ -295,14 +302,16 @@ export class Driver {
   /** Returns a message with its present terms, or undefined if it must not leave. */
   private prepare(message: Protocol.PeerMessage<V>): Protocol.PeerMessage<V> | CallWithTerms | undefined {
     if (message._tag !== "Call") return message
-    const deadline = this.deadlines.get(message.body)
+    const principal = this.principals.get(message.body)
     const isSend = message.session !== this.state.session
-    if (isSend && deadline === undefined) return message
+    if (isSend && principal === undefined) return message
     const terms: Terms | undefined = isSend ? {} : this.listener().onSend(message)
     if (terms === undefined) return undefined
     const { _tag, after, body, epoch, floor, isRetry, partition, sentAt, sequence, session } = message
     const { blocked } = terms
-    const timeout = deadline === undefined ? terms.timeout : deadline - this.env.tasks.now()
-    return { _tag, partition, epoch, session, sequence, floor, after, sentAt, isRetry, body, timeout, blocked }
+    const { holder } = principal ?? terms
+    const timeout = principal === undefined ? terms.timeout : principal.deadline - this.env.tasks.now()
+    const call = { _tag, partition, epoch, session, sequence, floor, after, sentAt, isRetry, body, timeout, blocked }
+    return holder === undefined ? call : { ...call, holder }
   }
 }

@@ -2,7 +2,8 @@
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import type { Call, PeerMessage } from "../../../../protocols/durable-actors/Types.js"
-import { actor, Key, key, type Layout, layoutsOf, lazy, Trace, twoLayouts, Value } from "./layouts.js"
+import type { Holder } from "../../../../services/internal/heldLocks.js"
+import { actor, Key, key, type Layout, layoutsOf, lazy, Trace, Value } from "./layouts.js"
 import { CoordinatorBody, Transacted, TransactionBody } from "./transactions.js"
 
 const { Array: List, Boolean: Flag, Number: Num, optional, String: Text, Struct, TaggedStruct, UndefinedOr } = Schema
@@ -238,6 +239,8 @@ export interface Terms {
   readonly timeout?: number | undefined
   /** The steps that wait for the call: see `step/Origin.ts`. */
   readonly blocked?: ReadonlyArray<string> | undefined
+  /** The lease of the virtual actor that calls: see `fences/LeaseFences.ts`. */
+  readonly holder?: Holder | undefined
 }
 
 export type CallWithTerms = Call<Uint8Array> & Terms
@@ -246,19 +249,29 @@ const address = { partition: Num, epoch: Num, session: Text, sequence: Num }
 const call = { ...address, floor: Num, after: Num, sentAt: Num, isRetry: Flag, body: Bytes }
 const release = { partition: Num, session: Text, floor: Num }
 
-export const peerMessage: Layout<PeerMessage<Uint8Array>> = twoLayouts(
-  Schema.Union([
-    TaggedStruct("Call", call),
-    TaggedStruct("Answer", {
-      ...address,
-      status: Schema.Literals(["Done", "Full", "Forgotten", "Moved"]),
-      outcome: UndefinedOr(Bytes)
-    }),
-    TaggedStruct("Release", release)
-  ]),
-  Schema.Union([
-    TaggedStruct("Call", { ...call, timeout: Num, blocked: UndefinedOr(List(Text)) }),
-    TaggedStruct("Release", { ...release, answered: List(Schema.Tuple([Num, Num])) })
-  ]),
-  (message) => "timeout" in message || "answered" in message
+const terms = { timeout: Num, blocked: UndefinedOr(List(Text)) }
+
+const PlainMessage = Schema.Union([
+  TaggedStruct("Call", call),
+  TaggedStruct("Answer", {
+    ...address,
+    status: Schema.Literals(["Done", "Full", "Forgotten", "Moved"]),
+    outcome: UndefinedOr(Bytes)
+  }),
+  TaggedStruct("Release", release)
+])
+const LaterMessage = Schema.Union([
+  TaggedStruct("Call", { ...call, ...terms }),
+  TaggedStruct("Release", { ...release, answered: List(Schema.Tuple([Num, Num])) })
+])
+const FencedCall = TaggedStruct("Call", {
+  ...call,
+  ...terms,
+  holder: Struct({ service: Text, session: Num, fence: Struct({ revision: Num, open: List(Num) }), replaces: Num })
+})
+
+export const peerMessage = layoutsOf<PeerMessage<Uint8Array>>(
+  // as for `body`
+  { 1: lazy(PlainMessage) as never, 2: lazy(LaterMessage) as never, 3: lazy(FencedCall) as never },
+  (message) => "holder" in message ? 3 : "timeout" in message || "answered" in message ? 2 : 1
 )

@@ -6,7 +6,8 @@ import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
 import * as rows from "../rows/transactions.js"
 import { type Charge, type Outbox, transactionAccounts } from "../step/Outbox.js"
-import { withDeadline } from "./attempts.js"
+import type { Principal } from "../hosts/Driver.js"
+import { nobody, onBehalfOf } from "./attempts.js"
 import type { Backlog, Started } from "./Backlog.js"
 import { describeLock } from "./locks.js"
 
@@ -65,13 +66,13 @@ export const entriesIn = (row: Row): ReadonlyArray<Entry> => {
 }
 
 /** Each attempt is a sender of its own. Otherwise it could wait behind a send that waits for one of its locks. */
-export const sendOf = ({ env }: Epoch, prepare: Prepare, deadline: number): Send => {
+export const sendOf = ({ env }: Epoch, prepare: Prepare, principal: Principal): Send => {
   const to = prepare.parts[0]!.actor
   return {
     partition: partitionOf(to, env.store.partitions),
     from: actorKey(rows.transactionType, prepare.id),
     to,
-    body: withDeadline(env, records.body.encode({ _tag: "Prepare", ...prepare }), deadline)
+    body: onBehalfOf(env, records.body.encode({ _tag: "Prepare", ...prepare }), principal)
   }
 }
 
@@ -155,10 +156,10 @@ export class Ledger {
   }
 
   /** Submits a transition that is no step of an actor. `step` has what else takes effect with it. `deadline` is the caller's. */
-  submit({ change, prepare }: Transition, step: Parameters<Epoch["step"]>[0] = {}, deadline = Infinity): void {
+  submit({ change, prepare }: Transition, step: Parameters<Epoch["step"]>[0] = {}, principal = nobody): void {
     const { epoch } = this
     const entry = entryOf(change)
-    const sends = [...step.sends ?? [], ...prepare === undefined ? [] : [sendOf(epoch, prepare, deadline)]]
+    const sends = [...step.sends ?? [], ...prepare === undefined ? [] : [sendOf(epoch, prepare, principal)]]
     epoch.step({ ...step, writes: [entry.row, ...step.writes ?? []], sends })
     this.follow(entry)
   }

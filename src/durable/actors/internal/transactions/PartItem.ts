@@ -8,6 +8,7 @@ import { Item } from "../activation/Item.js"
 import type { Actor, WaitingCall } from "../activation/types.js"
 import { textOf } from "../errors.js"
 import type { Host } from "../Feature.js"
+import type { Principal } from "../hosts/Driver.js"
 import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import type { Part, Reason } from "../rows/transactions.js"
@@ -29,13 +30,12 @@ export abstract class PartItem extends Item implements WaitingCall {
   readonly deadline: number
   readonly transactionTimeout: number
 
-  /** `callersDeadline` is the monotonic time until which the caller of the whole transaction waits, or Infinity. */
   constructor(
     private readonly feature: PartOwner<StepPart>,
     readonly epoch: Epoch,
     protected readonly part: Part,
     readonly transaction: NonNullable<Input["transaction"]>,
-    protected readonly callersDeadline: number
+    protected readonly principal: Principal
   ) {
     super()
     const { caller, id, message, origin, trace, type } = part
@@ -44,7 +44,11 @@ export abstract class PartItem extends Item implements WaitingCall {
     this.trace = trace
     this.transactionTimeout = epoch.env.settings.transactionTimeout
     this.arrivedAt = epoch.env.tasks.now()
-    this.deadline = Math.min(callersDeadline, this.arrivedAt + this.transactionTimeout)
+    this.deadline = Math.min(principal.deadline, this.arrivedAt + this.transactionTimeout)
+  }
+
+  get holder(): WaitingCall["holder"] {
+    return this.principal.holder
   }
 
   /** True if earlier parts have locked their actors. */

@@ -21,7 +21,7 @@ import type { Settings } from "../settings.js"
 import { earlierSteps } from "../step/gate.js"
 import { type Outbox, transactionAccounts } from "../step/Outbox.js"
 import { migrateFirst } from "../step/prepared.js"
-import { attemptOf, obstacleTo } from "./attempts.js"
+import { attemptOf, nobody, obstacleTo } from "./attempts.js"
 import { corrected } from "./hot.js"
 import { chargeOfAttempt, type Ledger, type Values } from "./Ledger.js"
 import type { Coordinator } from "./one-commit/Coordinator.js"
@@ -145,7 +145,7 @@ export class Starts {
       name,
       client,
       parts: client.parts,
-      deadline: Infinity,
+      principal: nobody,
       charge: chargeOfAttempt(client, bytes),
       receipt: () => [{ table: "counters", key: notePrefixes.Committed + name, value: blank }],
       isWanted: () => true,

@@ -85,6 +85,7 @@ export class Transactions implements Feature {
     const { actorKey, fingerprints, isAnonymous, origin, parts } = body
     const [keys, ledger] = [this.keys.tables.of(epoch), this.ledgers.of(epoch)]
     const deadline = env.tasks.now() + (delivery.call.timeout ?? 0)
+    const principal = { deadline, holder: delivery.call.holder }
     const expiry = { at: deadline, onExpired: () => epoch.reply(delivery, { _tag: "Absent" }) }
     const isNew = isAnonymous && !delivery.call.isRetry
     keys.lookUp(body, { expiry, isNew }, (outcome) => epoch.step({ delivery, outcome }), (found, releaseRow) => {
@@ -95,7 +96,7 @@ export class Transactions implements Feature {
         releaseRow()
       }
       const client = { _tag: "Call", actorKey, key, isAnonymous, origin, fingerprints, since: env.time.now() } as const
-      const beginChain = () => this.chain.calls.of(epoch).begin(name, delivery, client, parts, deadline)
+      const beginChain = () => this.chain.calls.of(epoch).begin(name, delivery, client, parts, principal)
       const [isInChain, bytes] = [ledger.state.records.has(name), delivery.call.body.length]
       const shortage = outbox.shortage(() => [{ accounts: accountsOfCall(fingerprints), bytes }])
       const divergence = found.obstacle === undefined
@@ -105,7 +106,7 @@ export class Transactions implements Feature {
       if (obstacle !== undefined) epoch.decline(delivery, obstacle.reason, obstacle.detail)
       else if (isInChain || !coordinator.isNeeded(client, parts)) beginChain()
       else if (epoch.status === "serving") {
-        const site = { name, epoch, keys, delivery, deadline, release, beginChain }
+        const site = { name, epoch, keys, delivery, principal, release, beginChain }
         return coordinator.run(new CalledTransaction(client, parts, site))
       }
       release()

@@ -1,5 +1,6 @@
 /** What each attempt of a transaction needs before it may begin. */
 import type { Attempt } from "../../../../protocols/transactions/Types.js"
+import type { Principal } from "../hosts/Driver.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Delivery, Epoch } from "../partition/Epoch.js"
 import { outcome, type Refusal } from "../rows/records.js"
@@ -10,12 +11,17 @@ export const attemptOf = (epoch: Epoch, record: string): Attempt => (
   { id: `${epoch.partition}.${epoch.unique()}`, record, home: epoch.partition }
 )
 
-/** Returns the monotonic time until which the caller of an arriving part waits. */
-export const deadlineOf = ({ env }: Epoch, { call }: Delivery): number => env.tasks.now() + (call.timeout ?? Infinity)
+/** Stands for the caller of a transaction that an actor has started, or that has outlived the memory of its host. */
+export const nobody: Principal = { deadline: Infinity, holder: undefined }
 
-/** Lets the request for a part name the time that its caller has left. */
-export const withDeadline = ({ driver }: Environment, body: Uint8Array, deadline: number): Uint8Array => {
-  if (deadline < Infinity) driver.deadlines.set(body, deadline)
+/** Returns the caller of an arriving part. */
+export const principalOf = ({ env }: Epoch, { call: { holder, timeout = Infinity } }: Delivery): Principal => (
+  { deadline: env.tasks.now() + timeout, holder }
+)
+
+/** Lets the request for a part name the time that its caller has left, and its lease. */
+export const onBehalfOf = ({ driver }: Environment, body: Uint8Array, principal: Principal): Uint8Array => {
+  if (principal.deadline < Infinity || principal.holder !== undefined) driver.principals.set(body, principal)
   return body
 }
 

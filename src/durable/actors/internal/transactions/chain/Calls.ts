@@ -4,6 +4,7 @@
  * finds one of them.
  */
 import * as Protocol from "../../../../../protocols/transactions/Transactions.js"
+import type { Principal } from "../../hosts/Driver.js"
 import type { KeyTable } from "../../keys/KeyTable.js"
 import { type Delivery, type Row, sizeOf } from "../../partition/Epoch.js"
 import * as records from "../../rows/records.js"
@@ -33,11 +34,11 @@ export class Calls {
     delivery: Delivery,
     client: ClientOf<"Call">,
     parts: ReadonlyArray<Part>,
-    deadline: number
+    principal: Principal
   ): void {
     const { ledger } = this
     const transition = Protocol.begin<Values>(ledger.state, attemptOf(ledger.epoch, name), parts, client)
-    if (transition !== undefined) ledger.submit(transition, { mayGrow: true }, deadline)
+    if (transition !== undefined) ledger.submit(transition, { mayGrow: true }, principal)
     this.waiting.set(name, [...this.callersOf(name), delivery])
   }
 

@@ -10,7 +10,7 @@ import { fullDetail } from "../../runtime/Capacity.js"
 import type { Deferral, Draft, PartOwner, StepPart } from "../../step/Draft.js"
 import type { Identity } from "../../step/Origin.js"
 import type { Refused } from "../../step/Result.js"
-import { deadlineOf } from "../attempts.js"
+import { principalOf } from "../attempts.js"
 import { type Entry, entryOf, type Ledger, type Prepare, sendOf } from "../Ledger.js"
 import { shortageOfLocks } from "../locks.js"
 import { PartItem } from "../PartItem.js"
@@ -39,7 +39,7 @@ export class ChainItem extends PartItem {
     readonly prepare: Prepare
   ) {
     const transaction = { attempt: prepare.id, isLast: Protocol.isLast(prepare) }
-    super(feature, epoch, prepare.parts[0]!, transaction, deadlineOf(epoch, delivery))
+    super(feature, epoch, prepare.parts[0]!, transaction, principalOf(epoch, delivery))
     this.chain = feature.chain
   }
 
@@ -88,7 +88,7 @@ export class ChainItem extends PartItem {
       const draft = { type: type.name, id, step, hasReserve, isHot, next, since: time.now() }
       const transition = Protocol.prepare(received, answer, draft, hasWrites)
       const lock = lockForSql(own, entryOf(transition.change))
-      const send = sendOf(epoch, transition.prepare!, this.callersDeadline)
+      const send = sendOf(epoch, transition.prepare!, this.principal)
       const reserve: ReadonlyArray<Row> = hasReserve
         ? [{ table: "actors", key: reserveKey(key), value: new Uint8Array(growth) }]
         : []

@@ -1,6 +1,7 @@
 /** A transaction for which a caller waits. It holds the lock of its key's row, so a repetition reads that row only after its end. */
 import { receiptKey } from "../../../../../protocols/durable-actors/Sessions.js"
 import { canOmitReceipt } from "../../calls/receipts.js"
+import type { Principal } from "../../hosts/Driver.js"
 import type { KeyTable } from "../../keys/KeyTable.js"
 import { type Delivery, type Epoch, type Row, sizeOf } from "../../partition/Epoch.js"
 import * as records from "../../rows/records.js"
@@ -18,20 +19,20 @@ interface Site {
   readonly epoch: Epoch
   readonly keys: KeyTable
   readonly delivery: Delivery
-  readonly deadline: number
+  readonly principal: Principal
   readonly release: () => void
   readonly beginChain: () => void
 }
 
 export class CalledTransaction implements Transaction {
   readonly name: string
-  readonly deadline: number
+  readonly principal: Principal
   readonly charge: Charge
   private rows: ReadonlyArray<Row> = []
 
   constructor(readonly client: ClientOf<"Call">, readonly parts: ReadonlyArray<Part>, private readonly site: Site) {
     this.name = site.name
-    this.deadline = site.deadline
+    this.principal = site.principal
     this.charge = chargeOfAttempt(client, site.delivery.call.body.length)
   }
 
@@ -52,8 +53,8 @@ export class CalledTransaction implements Transaction {
   }
 
   isWanted(): boolean {
-    const { deadline, delivery, epoch } = this.site
-    return epoch.isNext(delivery) && epoch.env.tasks.now() < deadline
+    const { delivery, epoch, principal } = this.site
+    return epoch.isNext(delivery) && epoch.env.tasks.now() < principal.deadline
   }
 
   onEnd(ending: Ending | undefined, isOwnCommit: boolean): void {

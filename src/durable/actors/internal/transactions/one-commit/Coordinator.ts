@@ -1,6 +1,7 @@
 /** Drives the attempts of the transactions whose keys or records are in one partition. */
 import * as Protocol from "../../../../../protocols/transactions/Coordinator.js"
 import { invariant } from "../../errors.js"
+import type { Principal } from "../../hosts/Driver.js"
 import { type Epoch, sizeOf } from "../../partition/Epoch.js"
 import * as records from "../../rows/records.js"
 import { partitionOf } from "../../rows/rowKeys.js"
@@ -15,8 +16,7 @@ import { outcomeIn, readLatest } from "./receipts.js"
 export interface Transaction {
   /** The name of its key's row, or of its record. */
   readonly name: string
-  /** The monotonic time until which its caller waits, or Infinity. */
-  readonly deadline: number
+  readonly principal: Principal
   readonly client: Client
   readonly parts: ReadonlyArray<Part>
   readonly charge: Charge
@@ -117,7 +117,7 @@ export class Coordinator {
       this.retry(attempt)
     }
     this.requests++
-    this.owners.ask(epoch, partitionOf(part.actor, epoch.env.store.partitions), request, onReply, transaction.deadline)
+    this.owners.ask(epoch, partitionOf(part.actor, epoch.env.store.partitions), request, onReply, transaction.principal)
   }
 
   private end({ isOwnCommit, transaction }: Attempt, ending: Ending | undefined): void {
@@ -166,7 +166,7 @@ export class Coordinator {
     if (bytes > settings.maxStepBytes / 2) return onReply({ _tag: "Unfit" })
     if (kind === "Lock") {
       const lock = { _tag: kind, id, home, part, isFirst: votes.length === 0, next: parts[1]!.actor }
-      return owners.ask(epoch, partition, lock, onReply, transaction.deadline)
+      return owners.ask(epoch, partition, lock, onReply, transaction.principal)
     }
     attempt.isOwnCommit = owners.isLocal(partition)
     const isCall = client._tag === "Call"
@@ -181,7 +181,7 @@ export class Coordinator {
       fingerprints: isCall ? client.fingerprints : [],
       key: !isCall || client.isAnonymous ? "none" : client.key.isDerived ? "derived" : "given"
     }
-    owners.ask(epoch, partition, decide, onReply, transaction.deadline)
+    owners.ask(epoch, partition, decide, onReply, transaction.principal)
   }
 
   private readReceipt(attempt: Attempt, fence: Protocol.Fence): void {

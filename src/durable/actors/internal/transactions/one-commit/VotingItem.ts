@@ -12,6 +12,7 @@ import type { Refused } from "../../step/Result.js"
 import { PartItem } from "../PartItem.js"
 import { changesListings, type Locks } from "./Locks.js"
 import type { Decide, Lock, Reply } from "./messages.js"
+import type { Principal } from "../../hosts/Driver.js"
 import { assertConfirmed, blank, withOutcome } from "./receipts.js"
 
 interface Site {
@@ -36,10 +37,10 @@ export class VotingItem extends PartItem {
   constructor(
     private readonly site: Site,
     private readonly request: Lock | Decide,
-    deadline: number,
+    principal: Principal,
     private readonly onReply: (reply: Reply) => void
   ) {
-    super(site.feature, site.epoch, request.part, { attempt: request.id, isLast: request._tag === "Decide" }, deadline)
+    super(site.feature, site.epoch, request.part, { attempt: request.id, isLast: request._tag === "Decide" }, principal)
   }
 
   protected get hasLocks(): boolean {
