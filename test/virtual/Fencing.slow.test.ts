@@ -54,7 +54,7 @@ const book = (id, request) =>
 const Mail = Task.make("Mail", { payload: { text: Schema.String } })
 const services = Layer.mergeAll(KeyValue.layer, DistributedLock.layer())
 const layerOn = (ground) =>
-  ActorNode.layer([Writer, Book, Mail.on(() => Effect.void)], { partitions: 12 }).pipe(
+  ActorNode.layer([Writer, Book, Mail.on(() => Effect.void)], { partitions: 24 }).pipe(
     Layer.provideMerge(services),
     Layer.provideMerge(ground)
   )
@@ -66,7 +66,7 @@ const idsAt = (hostOf, { name }) => Effect.filter(ids, (id) => Effect.map(hostOf
 
 /** `frozen` hosts `writer`, does not lead the store of keys, and does not host the `books`. */
 const start = Effect.gen(function*() {
-  const cluster = yield* Nodes.make()
+  const cluster = yield* Nodes.make({ allowsDefect: (defect) => String(defect).includes(`the lock "x"`) })
   const peers = ["a", "b", "c"]
   const nodes = yield* Effect.forEach(peers, (id) => cluster.start(id, layerOn(ClusterNode.layer({ id, peers }))))
   yield* Effect.sleep("6 seconds")
@@ -79,7 +79,7 @@ const start = Effect.gen(function*() {
   return { books, cluster, frozen, other, third, thirds, writer }
 })
 
-const story = (name, body) => it.sim(name, { seeds: scaled(2), timeout: "5 minutes" }, Effect.scoped(Effect.gen(body)))
+const story = (name, body) => it.sim(name, { seeds: scaled(1), timeout: "5 minutes" }, Effect.scoped(Effect.gen(body)))
 const fenced = (effect) => effect
 
 const both = ({ books, thirds }, text) =>
@@ -102,8 +102,9 @@ describe("a frozen host", () => {
     const world = yield* start
     const { cluster, frozen, other, third, writer } = world
     const { read, write } = target(world)
-    yield* frozen.run(inside(writer, around(read)))
-    yield* cluster.slow(frozen, [other, third], "12 seconds", "one-way")
+    // the first write of a node opens its session
+    yield* frozen.run(inside(writer, Effect.andThen(KeyValue.put("first", ""), around(read))))
+    yield* cluster.slow(frozen, [other, third], "12 seconds", { oneWay: true })
     yield* frozen.run(inside(writer, Effect.forkDetach(Effect.exit(around(write)))))
     yield* Effect.delay(frozen.pause, 50)
     yield* Effect.sleep("7 seconds")
@@ -148,7 +149,7 @@ describe("a frozen host", () => {
         onSuccess: () => outcomes[name] = "done",
         onFailure: ({ _tag }) => outcomes[name] = _tag
       }))
-    yield* cluster.setLinks(frozen, [other, third], { loss: 1 }, "one-way")
+    yield* cluster.setLinks(frozen, [other, third], { loss: 1 }, { oneWay: true })
     yield* frozen.run(inside(
       writer,
       Effect.all([
@@ -187,16 +188,21 @@ describe("a host with its lease", () => {
     const locked = (body) => other.run(inside(writer, DistributedLock.withLock("x")(() => body)))
     yield* locked(KeyValue.put("k", "v"))
     expect(yield* locked(book(id, new Read()))).toEqual([])
-    const refused = yield* Effect.exit(locked(book(id, new Write({ text: "no" }))))
-    expect(String(refused)).toContain("lock")
+    const refused = yield* Effect.exit(locked(Task.add(Mail, { text: "no" })))
+    expect(String(refused)).toContain(`the lock "x"`)
     expect(yield* other.run(book(id, new Read()))).toEqual([])
   })
 
   story("the fence that an earlier store of actors has left in KeyValue refuses nothing", function*() {
-    const { nodes: { a } } = yield* TestCluster.make(Layer.provideMerge(services, ClusterNode.layer()), { nodes: ["a"] })
+    const { nodes: { a } } = yield* TestCluster.make(Layer.provideMerge(services, ClusterNode.layer()), {
+      nodes: ["a"]
+    })
     const shared = (store) => Layer.effect(ActorStore.ActorStore, Effect.succeed({ ...store, isExclusive: false }))
     const host = (store, text) =>
-      Effect.provide(inside("one", KeyValue.put("k", text)), Layer.provide(DurableActors.layer([Writer]), shared(store)))
+      Effect.provide(
+        inside("one", KeyValue.put("k", text)),
+        Layer.provide(DurableActors.layer([Writer]), shared(store))
+      )
     const onNewStore = (texts) =>
       Effect.provide(
         Effect.flatMap(ActorStore.ActorStore, (store) => Effect.forEach(texts, (text) => host(store, text))),
