@@ -210,6 +210,7 @@ const shared = {
   "services/effect-cluster/internal/(entityActor|occupancy)": ["durable/actors/ActorEntity"],
   "services/internal/": ["services/", "cluster/", "virtual/", "durable/"],
   "virtual/internal/(start|types)": ["durable/actors/"],
+  "virtual/internal/(Gate|VirtualRef)": ["lab/testing/internal/actors/"],
   "services/consensus/internal/shared-log/(name|postgres/errors|postgres/service)": [
     "cluster/internal/(postgres|backup/)"
   ],

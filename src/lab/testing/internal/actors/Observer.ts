@@ -23,6 +23,7 @@ import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { Crash } from "../../../../node/internal/Incarnation.js"
+import { VirtualRef } from "../../../../virtual/internal/VirtualRef.js"
 import type { Chronicle } from "../../../story/Chronicle.js"
 import type { Arrow, Mark, PlainNote } from "../../../story/marks.js"
 import { plain, show, type Snapshot, snapshotOf } from "../../../story/values.js"
@@ -34,6 +35,7 @@ import {
   answerOf,
   changesOf,
   errorOf,
+  isVirtual,
   losses,
   maxDetails,
   messageOf,
@@ -282,12 +284,37 @@ export class Observer implements Narrator {
   }
 
   onTell(to: Receiver, message: Tagged): void {
+    if (!this.takeOffered(to, message)) this.send(to, message, undefined)
+  }
+
+  /** Returns whether the message has been recorded on its way to this call. */
+  private takeOffered(to: Receiver, message: Tagged): boolean {
     const offered = this.post.waiting(to, message).findLast(({ isOffered }) => isOffered === true)
-    if (offered === undefined) this.send(to, message, undefined)
-    else offered.isOffered = false
+    if (offered !== undefined) offered.isOffered = false
+    return offered !== undefined
+  }
+
+  /** Called when a message for a virtual actor begins to wait for its host. */
+  onHold(to: VirtualRef, entry: Tagged): void {
+    if (entry instanceof Ask) this.onAsk(to, entry)
+    else this.send(to, entry, undefined)
+  }
+
+  /** Called when a virtual ref passes a message on, perhaps long after it was sent. A `tell` or an `ask` may follow. */
+  onDelivery(ref: VirtualRef, to: Receiver, entry: Tagged): Send | undefined {
+    const ask = entry instanceof Ask ? entry : undefined
+    const message = ask?.message ?? entry
+    const held = this.post.take(ref, message, (one) => one.ask === ask)
+    if (held === undefined) return ask === undefined ? this.onOffer(to, message) : undefined
+    held.to = to
+    held.isOffered = true
+    if (to instanceof RemoteRef) delete held.ask
+    this.post.add(to, message, held)
+    return held
   }
 
   onAsk(to: Receiver, ask: Ask): void {
+    if (this.takeOffered(to, ask.message)) return
     const sender = this.present()
     const send = this.send(to, ask.message, ask)
     // such an asker stands for another node, or for the ask that was forwarded
@@ -381,7 +408,7 @@ export class Observer implements Narrator {
       if (actor !== undefined) add(this.continued(actor), `answers ${show(message)} AGAIN, which has no effect`)
       return
     }
-    const receiver = actor?.cell ?? (to instanceof RemoteRef ? to : undefined)
+    const receiver = actor?.cell ?? (to instanceof RemoteRef || to instanceof VirtualRef ? to : undefined)
     const send = receiver && this.post.take(receiver, message, () => true)
     if (send !== undefined) this.lose(send, losses[reason])
   }
@@ -496,7 +523,8 @@ const beforeEnd = (ask: Ask, hook: (exit: Exit.Exit<unknown, unknown>) => void):
 /** Whether the runtime has ended an ask to this actor. A handler may also fail with the error of an ask of its own. */
 const isUnanswered = (asked: Address, cause: Cause.Cause<unknown>): boolean => {
   const error = Cause.squash(cause)
-  return (error instanceof ActorTerminated || error instanceof AskTimeout) && textOf(error.address) === textOf(asked)
+  if (!(error instanceof ActorTerminated || error instanceof AskTimeout)) return false
+  return isVirtual(asked) ? error.address.path === asked.path : textOf(error.address) === textOf(asked)
 }
 
 const originOf = (send: Send | undefined, { lane }: Place): string => {

@@ -10,6 +10,7 @@ import type { Link } from "../../../../actor/internal/remote/Link.js"
 import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
+import { VirtualRef } from "../../../../virtual/internal/VirtualRef.js"
 import type { Mark } from "../../../story/marks.js"
 import { plain } from "../../../story/values.js"
 import { placeOf, type Receiver } from "./words.js"
@@ -19,7 +20,8 @@ export interface Send {
   readonly message: Tagged
   /** The message in words, as it was sent. */
   readonly text: string
-  readonly to: Receiver
+  /** It changes when the message leaves a gate. */
+  to: Receiver
   /** Where it was sent. */
   readonly origin: Mark
   /** Who waits for the answer, if it was forwarded. */
@@ -63,7 +65,7 @@ export class Post {
   add(to: Receiver, message: Tagged, send: Send): void {
     if (this.open.size >= maxOpen && !this.open.has(send)) return
     this.open.add(send)
-    send.holder = to instanceof RemoteRef ? plain(to.system.node, 60) : placeOf(to).node
+    send.holder = to instanceof RemoteRef || to instanceof VirtualRef ? plain(to.system.node, 60) : placeOf(to).node
     this.queueOf(to, message).push(send)
   }
 

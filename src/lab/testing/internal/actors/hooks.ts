@@ -11,11 +11,14 @@ import { Arrivals } from "../../../../actor/internal/remote/Arrivals.js"
 import type { Frame, Payload } from "../../../../actor/internal/remote/frames.js"
 import type { Link } from "../../../../actor/internal/remote/Link.js"
 import type { Written } from "../../../../actor/internal/remote/messageCodec.js"
+import { Obstacle } from "../../../../actor/internal/remote/Obstacle.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
 import { SystemImpl } from "../../../../actor/internal/SystemImpl.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import { Incarnation, type Question, Shared } from "../../../../node/internal/Incarnation.js"
+import { Gate } from "../../../../virtual/internal/Gate.js"
+import { VirtualRef } from "../../../../virtual/internal/VirtualRef.js"
 import * as Globals from "../Globals.js"
 import type { Observer } from "./Observer.js"
 import type { Receiver } from "./words.js"
@@ -86,9 +89,25 @@ const install = Globals.shared(() => {
     ...watchSends(RemoteRef.prototype),
     before(Arrivals.prototype, "refuse", (observer, _: Arrivals, frame: Frame | Payload) => observer.onRefusal(frame)),
     after(Arrivals.prototype, "decode", onDecoded),
-    ...watchProtocols()
+    ...watchProtocols(),
+    ...watchGates()
   ]
 })
+
+const watchGates = (): ReadonlyArray<() => void> => [
+  before(Gate.prototype, "add", (observer, _: Gate, to: VirtualRef, entry: Tagged) => observer.onHold(to, entry)),
+  Globals.replace<Method<VirtualRef, [Receiver | Obstacle, Tagged]>>(
+    VirtualRef.prototype,
+    "deliver",
+    (real) =>
+      function(to, entry) {
+        const observer = current()
+        const send = to instanceof Obstacle ? undefined : observer?.onDelivery(this, to, entry)
+        real.call(this, to, entry)
+        if (send !== undefined) send.isOffered = false
+      }
+  )
+]
 
 const watchProtocols = (): ReadonlyArray<() => void> => [
   Globals.replace<Shared<Vocabulary>["protocol"]>(

@@ -2,27 +2,33 @@
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import type { DeadLetterReason } from "../../../../actor/DeadLetters.js"
+import type { Address } from "../../../../actor/DeathWatch.js"
 import type { Cell } from "../../../../actor/internal/Cell.js"
 import { streamMark } from "../../../../actor/internal/Envelope.js"
 import { RemoteRef } from "../../../../actor/internal/remote/RemoteRef.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
+import { VirtualRef } from "../../../../virtual/internal/VirtualRef.js"
 import type { Mark } from "../../../story/marks.js"
 import { changesBetween, plain, show, type Snapshot } from "../../../story/values.js"
 import { currentProcess } from "../Process.js"
 
-export type Receiver = Cell | RemoteRef
+/** A message for a `VirtualRef` waits at the gate of its sender. */
+export type Receiver = Cell | RemoteRef | VirtualRef
 
 export type Place = Pick<Mark, "lane" | "node" | "role">
 
 /** A system without a network is called "local", on whichever node it runs. */
 export const placeOf = (actor: Receiver): Place => {
   const { address } = actor
+  const name = plain(isVirtual(address) ? address.path : address.path.slice(1), 100)
+  if (actor instanceof VirtualRef) return { lane: name, node: undefined, role: "actor" }
   const process = actor instanceof RemoteRef ? undefined : Context.get(actor.inherited, currentProcess)
   const given = address.node === "local" ? process?.name : address.node
   const node = given && plain(given, 60)
-  const name = plain(address.path.slice(1), 100)
   return { lane: node === undefined ? name : `${name} on ${node}`, node, role: "actor" }
 }
+
+export const isVirtual = ({ path }: Address): boolean => path.startsWith("//")
 
 export const on = ({ node }: Place): string => node === undefined ? "" : `on ${node} `
 
