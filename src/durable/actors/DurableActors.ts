@@ -82,12 +82,12 @@ const layerOf = <List extends ReadonlyArray<Called | Hosted>>(
   options: Options,
   isHost: boolean
 ): Layer.Layer<DurableActors | Provided<List[number]>, NetworkJoinError, ActorStore> => {
+  const refusal = (type: Called, problem: string) =>
+    new RangeError(`${isVirtualType(type) ? "virtual" : "durable"} actors: ${problem}`)
   const unfinished = isHost ? all.find((one) => !("code" in one || "hasHandlers" in one)) : undefined
-  if (unfinished !== undefined) {
-    throw new RangeError(`durable actors: ${unfinished.name} has no handlers; call .on first`)
-  }
+  if (unfinished !== undefined) throw refusal(unfinished, `${unfinished.name} has no handlers; call .on first`)
   const twice = all.find(({ name }, i) => all.findIndex((other) => other.name === name) < i)
-  if (twice !== undefined) throw new RangeError(`durable actors: two types have the name ${JSON.stringify(twice.name)}`)
+  if (twice !== undefined) throw refusal(twice, `two types have the name ${JSON.stringify(twice.name)}`)
 
   const list = all.filter((one) => !isVirtualType(one)) as ReadonlyArray<Type<never> & { readonly code?: Code }>
   const types: Environment["types"] = new Map(

@@ -32,12 +32,15 @@ export interface Passage {
   readonly epoch: number
   /** Set if the owner is this node. */
   readonly tenure: Local | undefined
+  /** The types that the owner lists. Messages for others wait for the next owner. None stands for all. */
+  readonly types: ReadonlyArray<string>
   /** False while earlier messages still wait, and after it was withdrawn. */
   isOpen: boolean
 }
 
 /** What a gate needs of a `VirtualRef`. */
 interface Recipient extends Pick<Activation["cell"], "address" | "options" | "system" | "offer"> {
+  readonly kind: Kind
   release(passage: Passage, entry: Tagged): void
 }
 
@@ -52,6 +55,9 @@ export const drop = (to: Recipient, entry: Tagged, obstacle: Obstacle): Verdict 
   if (entry.isWanted()) obstacle.dropAsk(to.system, to, entry)
   return "dropped"
 }
+
+export const admits = ({ types }: Passage, to: Recipient): boolean =>
+  types.length === 0 || types.includes(to.kind.declared.name)
 
 export class Gate {
   private route: Ownership = { owner: "", epoch: 0 }
@@ -109,7 +115,7 @@ export class Gate {
     if (this.site.phase === "ended" || !mayWait()) return void this.hold(to, message)
     return Microtask.callback<void>((resume) => {
       // Effect may have run other fibers in between
-      if (this.passage?.isOpen === true || !mayWait()) {
+      if ((this.passage?.isOpen === true && admits(this.passage, to)) || !mayWait()) {
         return resume(Effect.suspend(() => to.offer(message) ?? Effect.void))
       }
       const held = this.add(to, message, () => resume(Effect.void))
@@ -165,9 +171,10 @@ export class Gate {
   }
 
   onOpened(epoch: number, tenure: Local | undefined): void {
-    if (epoch !== this.route.epoch || this.passage !== undefined) return
+    const types = tenure === undefined ? this.site.placement.typesOf(this.route.owner) : []
+    if (epoch !== this.route.epoch || this.passage !== undefined || types === undefined) return
     this.hasOpened = true
-    this.passage = { node: this.owner, epoch, tenure, isOpen: false }
+    this.passage = { node: this.owner, epoch, tenure, types, isOpen: false }
     this.flush(this.passage)
   }
 
@@ -180,6 +187,7 @@ export class Gate {
   private close(): void {
     const { partition, passage, site } = this
     if (passage === undefined) return
+    if (passage.isOpen) this.movedAt = site.system.now()
     this.passage = undefined
     passage.isOpen = false
     if (passage.tenure === undefined) site.peerOf(passage.node)?.tells.divert()
@@ -196,6 +204,7 @@ export class Gate {
   private flush(passage: Passage): void {
     const { queues, site } = this
     for (const [to, queue] of queues) {
+      if (!admits(passage, to)) continue
       while (queue.length > 0) {
         if (this.passage !== passage) return
         const link = passage.tenure === undefined ? site.linkTo(passage.node) : "local"
@@ -270,6 +279,6 @@ export class Gate {
     if (!site.reaches(owner)) return `Their host ${owner} cannot be reached`
     return owner === site.system.node
       ? "This node hosts them, and needs the store to renew its lease"
-      : `Their host ${owner} does not take them. It may not reach the store, or its list may lack virtual actors`
+      : `Their host ${owner} does not take them. It may not reach the store, or its list may lack their type`
   }
 }

@@ -19,6 +19,8 @@ export interface Placement {
   readonly id: string
   /** The services of the actors. */
   readonly references: References
+  /** Returns the types of a host: undefined while they are read, and none if the store lacks them. */
+  readonly typesOf: (host: string) => ReadonlyArray<string> | undefined
   /** Begins a round with the store soon. */
   readonly refresh: () => void
 }

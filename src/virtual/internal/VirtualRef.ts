@@ -16,7 +16,7 @@ import { GATED } from "../../actor/internal/Status.js"
 import type { SystemImpl } from "../../actor/internal/SystemImpl.js"
 import { type Tagged, TypeId, type Verdict } from "../../actor/internal/types.js"
 import { type Activation, mayExceed } from "./Activation.js"
-import { drop, type Gate, type Passage } from "./Gate.js"
+import { admits, drop, type Gate, type Passage } from "./Gate.js"
 import type { Kind } from "./Kind.js"
 import { laneOf } from "./paths.js"
 
@@ -123,7 +123,7 @@ export class VirtualRef implements Equal.Equal {
       return activation.cell
     }
     const open = this.gate.openPassage()
-    return open && this.through(open)
+    return open !== undefined && (open === passage || admits(open, this)) ? this.through(open) : undefined
   }
 
   private through(passage: Passage): Cell | Target | Obstacle {

@@ -11,6 +11,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import { buildFresh } from "../../fibers/Instances.js"
 import * as Microtask from "../../fibers/Microtask.js"
 import { Network, type NetworkJoinError, type NetworkService } from "../../network/Network.js"
+import { hash } from "../../protocols/placement/Placement.js"
 import { Host, type Settings } from "./Host.js"
 import { pathOf } from "./paths.js"
 import type { Placement } from "./Site.js"
@@ -28,6 +29,9 @@ export interface Ground extends Settings {
 
 /** The virtual actors, as the node that places them sees them. */
 export interface Tenant {
+  readonly types: ReadonlyArray<string>
+  /** The partitions of the singletons, by their names. */
+  readonly singletons: ReadonlyMap<string, number>
   /** What the layer of the node provides, and its handlers get. */
   readonly services: Context.Context<VirtualActors | ActorSystem.ActorSystem>
   /** Call it once the node has joined the network, and before its first round. */
@@ -36,6 +40,8 @@ export interface Tenant {
   /** Takes the names of the other hosts. */
   readonly onHosts: (nodes: ReadonlyArray<NodeId>) => void
   readonly census: () => ReadonlyArray<Census>
+  /** Whether it has had a lease, which has run out. */
+  readonly hasLostLease: () => boolean
   /** Whether activations are left. */
   readonly isBusy: () => boolean
   /** The steps of a stop: see `stop.ts`. */
@@ -55,9 +61,12 @@ export const start = (
     const attached = new Microtask.Latch()
     const service = isShared ? provided : yield* ownSystem(ground, attached.await)
     const host = new Host(systemBehind(service), types, ground)
+    const singletons = types.filter(({ isSingleton }) => isSingleton)
 
     let hosts = ""
     return {
+      types: types.map(({ name }) => name).sort(),
+      singletons: new Map(singletons.map(({ name }) => [name, hash(pathOf(name, "")) % ground.partitions])),
       services: Context.add(Context.make(VirtualActors, { refOf: refsOf(host) }), ActorSystem.ActorSystem, service),
       attach: (placement) => {
         host.attach(placement)
@@ -68,6 +77,7 @@ export const start = (
         if (!isShared && hosts !== (hosts = nodes.join("\n"))) configure(service, nodes)
       },
       census: () => host.census,
+      hasLostLease: () => host.cutoff > -Infinity && host.site.system.now() >= host.cutoff,
       isBusy: () => host.tenures.values().some(({ size }) => size > 0),
       rest: (hasSuccessor, millis) => rest(host, hasSuccessor, millis),
       handOver: handOver(host),

@@ -7,7 +7,7 @@ import type {
   ServiceReport,
   WaitingSend
 } from "../../../cluster/contract/actors/data.js"
-import { joinBusiest, kindOf } from "../../../cluster/contract/actors/groups.js"
+import { joinBusiest, kindOf, virtualActorsOf } from "../../../cluster/contract/actors/groups.js"
 import { actorProblemsOf, inboxLines } from "../../../cluster/contract/actors/problems.js"
 import { hasDurableActors } from "../../../cluster/contract/actors/services.js"
 import { reportGapOf, troublesOf } from "../../../cluster/contract/actors/troubles.js"
@@ -178,6 +178,12 @@ export const overviewLines = (
       ...["awake", "sends", "jobs", "steps", "crashes"].map((name) => report?.figures[name]),
       report && p99(report.stepSeconds)
     ]),
+    ...section(
+      "Virtual actors",
+      virtualActorsOf(overview),
+      ["TYPE", "HOST", "ACTIVE", "MESSAGES"],
+      (one) => [word(one.type), word(one.node), one.active, one.waiting]
+    ),
     ...troubleLines(overview),
     ...transactionLines(overview),
     ...section(

@@ -1,5 +1,5 @@
 /** Joins groups of failures that have one cause. Hosts and their clients both do that. */
-import type { CauseGroup, HostReport } from "./data.js"
+import type { CauseGroup, HostReport, Overview } from "./data.js"
 
 /** A declared error, such as a declined card, is a result of the business. It is shown last, and is no trouble. */
 export const isDeclared = ({ trouble }: CauseGroup): boolean => trouble === "failed"
@@ -61,3 +61,8 @@ export const joinBusiest = (actors: HostReport["busiest"]): HostReport["busiest"
   const others = actors.filter(({ task }) => task === undefined)
   return [...others, ...tasks.values()].sort((a, b) => b.stepsPerSecond - a.stepsPerSecond)
 }
+
+/** Returns the virtual actors of each host, in the order of their types. */
+export const virtualActorsOf = ({ hosts }: Overview) =>
+  hosts.flatMap(({ node, report }) => (report?.virtual ?? []).map((census) => ({ ...census, node })))
+    .sort((a, b) => a.type < b.type ? -1 : a.type > b.type ? 1 : 0)

@@ -1,4 +1,5 @@
 import type { Overview } from "../../contract/actors/data.js"
+import { virtualActorsOf } from "../../contract/actors/groups.js"
 import { duration, number, visible } from "../data/text.js"
 import { Badge, Card, Empty } from "../parts/layout.js"
 import { Table } from "../parts/tables.js"
@@ -55,6 +56,23 @@ export const Hosts = (overview: Overview) => (
     />
   </Card>
 )
+
+export const VirtualActors = (overview: Overview) => {
+  const rows = virtualActorsOf(overview)
+  return rows.length === 0 ? null : (
+    <Card title="Virtual actors">
+      <Table
+        rows={rows}
+        columns={[
+          ["Type", ({ type }) => <span class="id">{visible(type)}</span>],
+          ["Host", ({ node }) => node],
+          ["Active", ({ active }) => number(active), "number"],
+          ["Messages", ({ waiting }) => number(waiting), "number"]
+        ]}
+      />
+    </Card>
+  )
+}
 
 export const Partitions = ({ hosts, partitions }: Overview) => {
   const owners = partitions.map(({ owner }) => hosts.findIndex(({ node }) => node === owner))

@@ -9,7 +9,7 @@ import { counted, duration, number } from "../data/text.js"
 import { Heading } from "../parts/layout.js"
 import { Causes } from "./Causes.js"
 import { Chart } from "./Chart.js"
-import { Hosts, Partitions } from "./Hosts.js"
+import { Hosts, Partitions, VirtualActors } from "./Hosts.js"
 import { Attention, Backlogs, Busiest, LastingTransactions, ProblemNotice, WaitingSends } from "./Notable.js"
 import { Replicas } from "./Replicas.js"
 import { Services } from "./Services.js"
@@ -97,6 +97,7 @@ const WithActors = ({ members, overview, problems, samples }: Cluster) => {
         <Hosts {...overview} />
         <Partitions {...overview} />
       </div>
+      <VirtualActors {...overview} />
       <Services {...overview} />
       <Replicas members={members} title="Replicas of the store" />
     </>

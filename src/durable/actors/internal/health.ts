@@ -23,7 +23,10 @@ export const healthOf = ({ caller, env, hosting, refusal }: Node): Health => {
   if (replica?.isFinal === true) return ended(replica.detail, status?.haltedBy !== undefined)
   const obstacles = [...obstaclesOf(env)]
   const full = env.capacity.isTight ? "the store is full, and refuses steps that make it grow" : undefined
-  const others = [env.driver.progress.hasView ? env.driver.peers.problem : undefined, full, replica?.detail]
+  const lease = env.tenant?.hasLostLease() === true
+    ? "the lease of this node has run out, so it runs no virtual actors until the store renews it"
+    : undefined
+  const others = [env.driver.progress.hasView ? env.driver.peers.problem : undefined, full, lease, replica?.detail]
   const unserved = hosting.named.unservedSingletons.problems
   const problems = [...new Set([...obstacles, ...others, ...unserved])].filter((problem) => problem !== undefined)
   const health = { isReady: obstacles.length === 0, isLive: true, problems }

@@ -31,7 +31,7 @@ import { type IncompatibleActor, Refused } from "./errors.js"
 import { type Features, featuresOf } from "./features.js"
 import { Driver, type Listener, lostAfterRounds } from "./hosts/Driver.js"
 import { Lineage, markedCodec } from "./hosts/Lineage.js"
-import { Membership } from "./hosts/Membership.js"
+import { Membership, releaseOf } from "./hosts/Membership.js"
 import { joinWithRelays } from "./hosts/Relay.js"
 import { Timelines } from "./hosts/Timelines.js"
 import { Journal } from "./journal/Journal.js"
@@ -329,7 +329,7 @@ class Parts implements Node, Listener {
     this.caller.expire()
     Deferred.doneUnsafe(this.readiness, Exit.fail(problem))
     this.refused.openUnsafe()
-    this.env.tasks.run(ObservedLog.error(`durable actors: ${problem.message}`))
+    this.env.tasks.run(ObservedLog.error(`${this.env.tasks.subject}: ${problem.message}`))
   }
 
   /** Call it before the protocol gets a view, so that a barred host loads none of the partitions that it finds there. */
@@ -496,7 +496,7 @@ export const make = (
       }
     )
     const services = mode.services(Requests.strip(references))
-    const tasks = new Tasks(services, clock, mode)
+    const tasks = new Tasks(services, clock, mode, types.size === 0 && tenant ? "virtual actors" : undefined)
     // the time of day keeps two starts apart also if the program fixes the seed of Random
     const incarnation =
       ((yield* Random.nextIntBetween(0, 2 ** 30, { halfOpen: true })) * 2 ** 22 + Math.floor(tasks.wallClock())) %
@@ -506,7 +506,7 @@ export const make = (
     const settings = limitedBy(options, store)
     const reads = new Reads(store, tasks)
     const formats = new Formats(store)
-    const releases = new Releases({ formats, reads, tasks, types })
+    const releases = new Releases({ formats, reads, tasks, types, virtual: tenant?.types })
     const time = new TimeOfDay(tasks, store.node, settings.lostAfter, controls)
     const membership = new Membership(tasks, time, store.node, {
       onHosts: (hosts): void => {
@@ -556,7 +556,12 @@ export const make = (
     }
     const parts: Parts = new Parts(env, yield* Deferred.make<void, IncompatibleActor>())
     yield* connect(parts, lineage, isHost ? equalLimitsOf(options) : {})
-    tenant?.attach({ id: driver.state.id, references: services, refresh: () => parts.isStarted && driver.refresh() })
+    tenant?.attach({
+      id: driver.state.id,
+      references: services,
+      typesOf: (host) => releases.typesOf(releaseOf(host)),
+      refresh: () => parts.isStarted && driver.refresh()
+    })
     yield* Effect.addFinalizer(() => parts.stop(isHost))
     const refresh = () => {
       if (!parts.isStarted || tasks.isStopped) return []

@@ -1,7 +1,10 @@
 /** The metrics of durable actors. They matter most in an outage, so a silent store does not hold them up. */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { Scope } from "effect/Scope"
+import { ActorSystem } from "../../../../actor/ActorSystem.js"
+import { measureOnDemand } from "../../../../actor/internal/Reporter.js"
 import type { Histogram } from "../../../../cluster/contract/actors/data.js"
 import { executionTroubles, type OldestWaits } from "../../../../cluster/contract/actors/executions.js"
 import { type Causes, causesOf, countOf } from "../../../../cluster/contract/actors/troubles.js"
@@ -61,6 +64,8 @@ export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, S
   Effect.gen(function*() {
     const [scope, now] = [yield* Effect.scope, yield* Durations.makeStopwatch]
     const sizes = Effect.orElseSucceed(sizesOf(node.env.store), (): Usage["tables"] => ({}))
+    const system = node.env.tenant && Context.get(node.env.tenant.services, ActorSystem)
+    const reportVirtual = system === undefined ? Effect.void : yield* measureOnDemand(system)
     let tables: Usage["tables"] = {}
     let causes: Causes | undefined
     let troubles: Counts = []
@@ -79,6 +84,7 @@ export const makeScrape = (node: Node): Effect.Effect<Admin["metrics"], never, S
     })
     return Effect.gen(function*() {
       yield* Effect.timeoutOption(Fiber.join(yield* Microtask.forkIn(measure, scope)), waitMillis)
+      yield* reportVirtual
       return familiesOf(node, tables, causes, troubles, waits)
     })
   })
@@ -98,7 +104,7 @@ const familiesOf = (
     const buckets = counts.map((more, i) => [bounds[i] ?? Infinity, count += more] as const)
     return { name: `synod_durable_${name}`, help, type: "histogram", samples: [{ labels, buckets, sum, count }] }
   }
-  const { callSeconds, stepSeconds } = node.report()
+  const { callSeconds, stepSeconds, virtual } = node.report()
   return [
     gauge("ready", "1 if the node can serve calls.", [{ labels, value: Number(healthOf(node).isReady) }]),
     gauge(
@@ -128,6 +134,14 @@ const familiesOf = (
       "Age of the oldest wait for a signal of each workflow, in the whole store.",
       waits.items.map(({ seconds, workflow }) => ({ labels: { ...labels, workflow }, value: seconds }))
     )],
+    ...virtual === undefined ? [] : [
+      {
+        name: "synod_virtual_actors",
+        help: "Virtual actors of each type that are in memory at the node.",
+        type: "gauge",
+        samples: virtual.map(({ active, type }) => ({ labels: { ...labels, type }, value: active }))
+      } as const
+    ],
     histogram("step_seconds", "Durations of steps.", stepSeconds),
     histogram("call_seconds", "Times from a call of the node to its answer.", callSeconds)
   ]

@@ -130,7 +130,12 @@ export class Caller {
     })
   }
 
-  private begin(outgoing: OutgoingCall, asker: Asker | undefined, lease: Lease | undefined, resume: Waiting["resume"]): void {
+  private begin(
+    outgoing: OutgoingCall,
+    asker: Asker | undefined,
+    lease: Lease | undefined,
+    resume: Waiting["resume"]
+  ): void {
     const { blocked, body, callee, from, isVerdict = false, partition, timeout } = outgoing
     const { driver, membership, tasks } = this.env
     const problem = this.problem ?? refusalUnder(lease)

@@ -57,7 +57,7 @@ export class Lineage {
     }
     this.hasEnded = true
     const detail = `the node has stopped: ${problem}`
-    this.tasks.run(ObservedLog.error(`durable actors: ${detail}`), () => this.stop(detail))
+    this.tasks.run(ObservedLog.error(`${this.tasks.subject}: ${detail}`), () => this.stop(detail))
     return false
   }
 

@@ -191,7 +191,7 @@ export class Timelines {
     if (!this.tasks.isStopped) bare.bindTo?.(server)
     const notes = rules.observe(sight, call)
     if (!rules.keepsApart) this.admission.openUnsafe()
-    if (rules.problem !== problem) this.tasks.run(rules.logChange("durable actors", problem))
+    if (rules.problem !== problem) this.tasks.run(rules.logChange(this.tasks.subject, problem))
     if (server !== undefined && hasWritten) rules.onWrite(server)
     if (server === undefined || notes.length === 0) return Effect.void
     const writes = notes.map(([key, value]): Write<Uint8Array> =>

@@ -128,6 +128,7 @@ export class Operations implements Feature {
       figures: { ...ofNode.figures, stuckShards: troubled.stuck.filter(({ isShard }) => isShard).length },
       ...this.env.settings.release !== undefined && { label: this.env.settings.release },
       causes: causesAt(Array.from(partitions.values(), ({ epoch }) => epoch), limit),
+      ...this.env.tenant !== undefined && { virtual: this.env.tenant.census() },
       uptime: now / 1_000,
       stepSeconds: history.durations.snapshot(),
       busiest: history.busiest().slice(0, limit / 5),

@@ -43,17 +43,24 @@ export class UnservedSingletons implements Feature {
 
   /** Returns the problems by the names of their types. */
   private survey(): ReadonlyMap<string, string> {
-    const { driver, releases, store, types } = this.env
+    const { driver, releases, store, tenant, types } = this.env
     const found = new Map<string, string>()
     if (!driver.peers.isHost || driver.peers.others.length === 0) return found
+    const check = (name: string, partition: number, title: string): void => {
+      const { owner } = driver.state.routes[partition]!
+      const known = isHost(owner) ? releases.typesOf(releaseOf(owner)) : undefined
+      // a release whose row the store lacks has no types
+      if (known === undefined || known.length === 0 || known.includes(name)) return
+      found.set(name, `${title} does not run, because its host ${nodeOf(owner)} lacks it. Deploy it to all hosts`)
+    }
+
+    for (const [name, partition] of tenant?.singletons ?? []) {
+      check(name, partition, `the singleton ${JSON.stringify(name)}`)
+    }
     for (const [name, { type }] of types) {
       for (const id of type.declared.singletons ?? []) {
-        const { owner } = driver.state.routes[partitionOf(actorKey(name, id), store.partitions)]!
-        const known = isHost(owner) ? releases.typesOf(releaseOf(owner)) : undefined
-        // a release whose row the store lacks has no types
-        if (known === undefined || known.length === 0 || known.includes(name)) continue
         const title = isCronTask({ id, type }) ? `the cron task ${JSON.stringify(name)}` : nameOf(name, id)
-        found.set(name, `${title} does not run, because its host ${nodeOf(owner)} lacks it. Deploy it to all hosts`)
+        check(name, partitionOf(actorKey(name, id), store.partitions), title)
       }
     }
     return found

@@ -320,6 +320,9 @@ export const servedRow = layoutOf(Served, 2)
 /** A row of `schemas`, under `release-jobs/name`: for each type of a release, the tags of its jobs. */
 export const releaseJobsRow = layoutOf(List(Schema.Tuple([Text, List(Text)])), 2)
 
+/** A row of `schemas`, under `release-virtual/name`: the types of virtual actors of a release that has any. */
+export const releaseVirtualRow = layoutOf(List(Text), 2)
+
 /**
  * A row of `schemas`, under `served-jobs/type/name`: the tags of the jobs at the start with this `number`. It counts only
  * if the row `served/type/name` has the same number.

@@ -28,7 +28,13 @@ export class Tasks {
   private readonly fibers = new Set<AnyFiber>()
   private readonly warned = new Map<string, number>()
 
-  constructor(references: References, private readonly clock: Clock.Clock, readonly mode: Mode) {
+  /** `subject` begins the lines of the log. */
+  constructor(
+    references: References,
+    private readonly clock: Clock.Clock,
+    readonly mode: Mode,
+    readonly subject = "durable actors"
+  ) {
     this.now = Durations.stopwatch(clock)
     this.fork = forkerOf(references)
   }
@@ -80,7 +86,7 @@ export class Tasks {
       this.onCrash?.("a defect of Synod has occurred", Cause.die(error))
       const consequence = owner?.abort === undefined ? "" : ". The partition starts again from the store"
       if (this.isNews("defect")) {
-        this.run(ObservedLog.error(`durable actors: a defect of Synod has occurred${consequence}`, Cause.die(error)))
+        this.run(ObservedLog.error(`${this.subject}: a defect of Synod has occurred${consequence}`, Cause.die(error)))
       }
       owner?.abort?.()
     }
@@ -101,7 +107,7 @@ export class Tasks {
 
   log(text: string, cause: Cause.Cause<unknown> = Cause.empty): void {
     if (Cause.hasDies(cause)) this.onCrash?.(text, cause)
-    this.run(ObservedLog.warning(`durable actors: ${safeLines(text)}`, cause))
+    this.run(ObservedLog.warning(`${this.subject}: ${safeLines(text)}`, cause))
   }
 
   /** Logs a failure of the user's code. A simulation learns of defects in this way, so only repetitions are left out. */
@@ -109,7 +115,7 @@ export class Tasks {
     const line = safe(`${text} at ${unescaped(actor)}`)
     this.onCrash?.(line, cause)
     if (!this.isNews(`${actor} ${text} ${textOf(cause)}`)) return
-    this.run(Effect.annotateLogs(ObservedLog.warning(`durable actors: ${line}`, cause), { actor }))
+    this.run(Effect.annotateLogs(ObservedLog.warning(`${this.subject}: ${line}`, cause), { actor }))
   }
 
   /** Interrupts all fibers, and waits for them. `watch` runs meanwhile. */

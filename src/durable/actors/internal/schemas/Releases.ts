@@ -1,6 +1,7 @@
 /**
  * The releases that the hosts run. The id of a host has the name of its release, and the row `release/name` of `schemas` has
- * the formats of its types. The row `release-jobs/name` says which of their classes are jobs. So each view of the members shows a deploy as it is.
+ * the formats of its types. The row `release-jobs/name` says which of their classes are jobs, and `release-virtual/name` has
+ * the names of its virtual actors. So each view of the members shows a deploy as it is.
  */
 import * as Effect from "effect/Effect"
 import type { Write } from "../../../../protocols/durable-actors/Rows.js"
@@ -23,6 +24,8 @@ interface Dependencies {
   readonly reads: Reads
   readonly tasks: Tasks
   readonly types: ReadonlyMap<string, { readonly type: ActorType }>
+  /** The sorted names of the virtual actors. */
+  readonly virtual?: ReadonlyArray<string> | undefined
 }
 
 /** A host that was lost probably returns. It counts for this time, so that a short outage ends no canary. */
@@ -30,9 +33,9 @@ const lostMillis = 60_000
 
 export class Releases {
   readonly name: string
-  /** The names of the types of this node. */
+  /** The names of the types of this node, durable and virtual. */
   readonly types: ReadonlyArray<string>
-  /** The row of the jobs comes first, so that a node which finds the release also finds them. */
+  /** The row of the release comes last, so that a node which finds it also finds the others. */
   readonly rows: ReadonlyArray<Write<Uint8Array>>
   /** Counts the changes of the releases that run. */
   changes = 0
@@ -47,15 +50,20 @@ export class Releases {
   constructor(
     private readonly env: Dependencies,
     /** A release is undefined while it is read. */
-    private readonly known = new Map<string, Release | undefined>()
+    private readonly known = new Map<string, Release | undefined>(),
+    private readonly knownVirtual = new Map<string, ReadonlyArray<string>>()
   ) {
+    const { virtual = [] } = env
     const types = [...env.types.values()].map(({ type }) => [type.name, type.chain.map(nameOf)] as const)
     types.sort(([a], [b]) => a < b ? -1 : 1)
-    this.types = types.map(([name]) => name)
+    this.types = [...types.map(([name]) => name), ...virtual]
     const jobs = types.map(([name]) => [name, env.types.get(name)!.type.jobs] as const)
     // two releases that differ only in which classes are jobs have the same formats, and need different names
-    this.name = hashed(JSON.stringify(jobs.some(([, tags]) => tags.length > 0) ? [types, jobs] : types)).slice(0, 10)
+    const durable = jobs.some(([, tags]) => tags.length > 0) ? [types, jobs] : types
+    this.name = hashed(JSON.stringify(virtual.length > 0 ? { durable, virtual } : durable)).slice(0, 10)
+    const value = records.releaseVirtualRow.encode(virtual)
     this.rows = [
+      ...virtual.length > 0 ? [{ table: "schemas", key: `release-virtual/${this.name}`, value } as const] : [],
       { table: "schemas", key: `release-jobs/${this.name}`, value: records.releaseJobsRow.encode(jobs) },
       { table: "schemas", key: `release/${this.name}`, value: records.releaseRow.encode(types) }
     ]
@@ -63,7 +71,7 @@ export class Releases {
 
   /** Returns a copy that reads through other formats. Both share what they have read. */
   on(formats: Formats): Releases {
-    return new Releases({ ...this.env, formats }, this.known)
+    return new Releases({ ...this.env, formats }, this.known, this.knownVirtual)
   }
 
   /** Reads the releases of hosts. It leaves out one whose row the store lacks. */
@@ -91,6 +99,8 @@ export class Releases {
       const release: Release = new Map(
         types.map(([type, names], i) => [type, { formats: names, chain: chains[i]!, jobs: jobs.get(type) }])
       )
+      const virtual = yield* formats.row(`release-virtual/${name}`)
+      if (virtual !== undefined) this.knownVirtual.set(name, records.releaseVirtualRow.decode(virtual))
       this.known.set(name, release)
       return release
     })
@@ -131,7 +141,7 @@ export class Releases {
   typesOf(name: string): ReadonlyArray<string> | undefined {
     if (name === this.name) return this.types
     const release = this.known.get(name)
-    if (release !== undefined) return [...release.keys()]
+    if (release !== undefined) return [...release.keys(), ...this.knownVirtual.get(name) ?? []]
     return this.missing.has(name) ? [] : undefined
   }
 

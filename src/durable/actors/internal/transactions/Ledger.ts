@@ -1,12 +1,12 @@
 /** The transactions of one partition, as its owner has them in memory. It turns the changes of the protocol into rows, and back. */
 import * as Protocol from "../../../../protocols/transactions/Transactions.js"
 import type * as Types from "../../../../protocols/transactions/Types.js"
+import type { Principal } from "../hosts/Driver.js"
 import type { Epoch, Row, Send } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
 import * as rows from "../rows/transactions.js"
 import { type Charge, type Outbox, transactionAccounts } from "../step/Outbox.js"
-import type { Principal } from "../hosts/Driver.js"
 import { nobody, onBehalfOf } from "./attempts.js"
 import type { Backlog, Started } from "./Backlog.js"
 import { describeLock } from "./locks.js"

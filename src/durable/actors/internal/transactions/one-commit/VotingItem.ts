@@ -2,6 +2,7 @@
 import { type Fence, hasEnded } from "../../../../../protocols/transactions/Coordinator.js"
 import { invariant } from "../../errors.js"
 import type { Host } from "../../Feature.js"
+import type { Principal } from "../../hosts/Driver.js"
 import { type Epoch, sizeOf } from "../../partition/Epoch.js"
 import * as records from "../../rows/records.js"
 import type { Reason } from "../../rows/transactions.js"
@@ -12,7 +13,6 @@ import type { Refused } from "../../step/Result.js"
 import { PartItem } from "../PartItem.js"
 import { changesListings, type Locks } from "./Locks.js"
 import type { Decide, Lock, Reply } from "./messages.js"
-import type { Principal } from "../../hosts/Driver.js"
 import { assertConfirmed, blank, withOutcome } from "./receipts.js"
 
 interface Site {
