@@ -28,6 +28,8 @@ export class Cluster {
   expectedDefect: RegExp | undefined
   /** Gets the text of each log message. */
   onLog: ((text: string) => void) | undefined
+  /** Called when a paused process goes on. */
+  onResume: ((process: Process) => void) | undefined
 
   private readonly expected: Array<{ readonly text: string; isLogged: boolean }> = []
 
@@ -46,6 +48,7 @@ export class Cluster {
       onEvent: ({ kind, leaks, node, text }) => {
         tell(kind === "link" || kind === "fail" ? text : `${node} ${text}`)
         if (kind === "fail") violation("nodes start", text)
+        if (kind === "resume") cluster?.onResume?.(cluster.machine(node).process!) // it has just been paused
         if (kind === "start") stubborn.onStart(node)
         const fibers = leaks === undefined || stubborn.explain(node, leaks.fibers.length) ? [] : leaks.fibers
         // Effect does not cancel a sleep whose fiber is interrupted just as it begins
@@ -61,22 +64,29 @@ export class Cluster {
     store: { readonly layer: (process: Process) => Layer.Layer<ActorStore.ActorStore, unknown, Network | Storage> },
     actorsOf: (process: Process) => Layer.Layer<DurableActors, unknown, ActorStore.ActorStore>
   ) {
-    const { beginning, callers, hosts, remote } = this.stage.setting
+    const { callers, hosts, remote } = this.stage.setting
     const replicas = hosts.filter((host) => !remote.includes(host))
-    return Effect.forEach([...hosts, ...callers], (name) =>
-      Effect.gen({ self: this }, function*() {
-        const blank = yield* this.network.start(name, Layer.empty)
-        const layer = Layer.suspend(() => {
-          const process = machineOf(blank).process! // it builds this layer
-          const own = remote.includes(name) ? ActorStore.layerRemote({ node: name, replicas }) : store.layer(process)
-          return actorsOf(process).pipe(
-            Layer.provide(own),
-            Layer.provide(Logger.layer([this.loggerOf(name)], { mergeWithExisting: true }))
-          )
-        })
-        yield* blank.skew({ offsetMillis: beginning })
-        this.nodes.set(name, yield* blank.restart({ layer }))
-      }), { discard: true })
+    const layerOf = (process: Process) => {
+      const node = process.name
+      const own = remote.includes(node) ? ActorStore.layerRemote({ node, replicas }) : store.layer(process)
+      return Layer.provide(actorsOf(process), own)
+    }
+    return Effect.forEach([...hosts, ...callers], (name) => this.add(name, layerOf), { discard: true })
+  }
+
+  /** Starts a new node. */
+  add(name: string, layerOf: (process: Process) => Layer.Layer<DurableActors, unknown, Network | Storage>) {
+    return Effect.gen({ self: this }, function*() {
+      const blank = yield* this.network.start(name, Layer.empty)
+      const layer = Layer.suspend(() =>
+        Layer.provide(
+          layerOf(machineOf(blank).process!), // it builds this layer
+          Logger.layer([this.loggerOf(name)], { mergeWithExisting: true })
+        )
+      )
+      yield* blank.skew({ offsetMillis: this.stage.setting.beginning })
+      this.nodes.set(name, yield* blank.restart({ layer }))
+    })
   }
 
   private loggerOf(node: string): Logger.Logger<unknown, void> {

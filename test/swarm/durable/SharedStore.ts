@@ -51,6 +51,8 @@ export class SharedStore {
   readonly overflows: Array<{ readonly process: Process; readonly partition: number; readonly at: number }> = []
   /** The number of failed calls that will still take effect. */
   lateWrites = 0
+  /** The number of calls of all nodes. */
+  calls = 0
   /** The longest usual delay of a request or a reply. */
   readonly usualMillis: number
   /** Called when a node sends a batch that decides a transaction, and when the store has judged it. */
@@ -182,6 +184,7 @@ export class SharedStore {
   ) {
     const { after, count, draws, isHealed, setting: { tempo } } = this.stage
     return Effect.callback<A, ActorStoreError>((resume) => {
+      this.calls++
       const [ofRequest, ofReply] = (kind === "coordinate" ? undefined : this.lag?.(kind)) ?? [0, 0]
       const reply = (exit: Exit.Exit<A, ActorStoreError>) =>
         after(this.delay() + ofReply, () => process.enter(() => resume(exit)))

@@ -1,8 +1,8 @@
 /**
  * The durable profile of the swarm. Most seeds run the joints (`joints/joints.ts`), and a few deploy a tree of releases
  * (`releases/Rollouts.ts`), restore single nodes (`restores/restores.ts`) or disturb background work (`work/work.ts`),
- * tasks (`tasks/tasks.ts`) and the SQL inbox (`inbox/inbox.ts`). The others run the scenario of this file: a long load under
- * faults, on one store in memory. It uses the actors, the history and the models of the joints.
+ * tasks (`tasks/tasks.ts`), virtual actors (`virtual/virtual.ts`) and the SQL inbox (`inbox/inbox.ts`). The others run the
+ * scenario of this file: a long load under faults, on one store in memory. It uses the actors, the history and the models of the joints.
  *
  * ```
  * draw -> load and faults -> heal -> settle -> one abuse -> settle -> idle -> judge -> stop the nodes
@@ -49,6 +49,7 @@ import { maxReceipts, Siege } from "./Siege.js"
 import { stagesOf } from "./stages.js"
 import { rareEvents as ofStreams, streams } from "./streams/streams.js"
 import { rareEvents as ofTasks, tasks } from "./tasks/tasks.js"
+import { rareEvents as ofVirtual, virtual } from "./virtual/virtual.js"
 import { rareEvents as ofWork, work } from "./work/work.js"
 
 export const scenarios = [
@@ -62,6 +63,7 @@ export const scenarios = [
   "restores",
   "streams",
   "tasks",
+  "virtual",
   "work"
 ] as const
 
@@ -97,6 +99,7 @@ export const durable = {
     ...ofRollouts,
     ...ofStreams,
     ...ofTasks,
+    ...ofVirtual,
     ...ofWork,
     "a job is given up"
   ],
@@ -114,6 +117,7 @@ export const durable = {
       if (scenario === "restores") return yield* restores(draws, observations)
       if (scenario === "streams") return yield* streams(draws, observations)
       if (scenario === "tasks") return yield* tasks(draws, observations)
+      if (scenario === "virtual") return yield* virtual(draws, observations)
       if (scenario === "work") return yield* work(draws, observations)
       const hasReleases = scenario === "releases"
       const setting = hasReleases
@@ -130,6 +134,7 @@ export const durable = {
 /** A seed of any other scenario costs several times as much as one of the joints. */
 const drawScenario = (draws: Draws): Scenario => {
   const percent = draws.between(1, 100)
+  if (draws.fork("virtual").chance(0.1)) return "virtual"
   if (percent > 90) return "work"
   if (percent > 80) return "streams"
   if (percent > 70) return "presence"

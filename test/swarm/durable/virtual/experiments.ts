@@ -1,0 +1,130 @@
+/** The laws of virtual actors that need a calm cluster. A run ends with one of these experiments. */
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import { windows } from "../../../../src/actor/internal/remote/Link.js"
+import { together } from "../../workloads/callers.js"
+import type { Cluster } from "../Cluster.js"
+import type { Stage } from "../Setting.js"
+import type { SharedStore } from "../SharedStore.js"
+import type { Application } from "./Application.js"
+import type { Design } from "./design.js"
+import type { Fleet } from "./Fleet.js"
+import { type History, nameOf } from "./History.js"
+
+export interface Scene {
+  readonly stage: Stage
+  readonly design: Design
+  readonly cluster: Cluster
+  readonly store: SharedStore
+  readonly fleet: Fleet
+  readonly history: History
+  readonly application: Application
+  /** Waits until all nodes are ready, and no partition moves any more. */
+  readonly calm: Effect.Effect<void>
+}
+
+/** Asks some actors at once, and returns the node of each that has answered in time. */
+export const locate = (
+  { application, fleet }: Scene,
+  node: string,
+  actors: ReadonlyArray<string>,
+  timeout: number
+): Effect.Effect<ReadonlyMap<string, string | undefined>> => {
+  const ask = (actor: string) =>
+    Effect.map(fleet.at(node, application.ask(`probe at ${node}`, actor, timeout)), (host) => [actor, host] as const)
+  return Effect.map(Effect.forEach(actors, ask, { concurrency: "unbounded" }), (pairs) => new Map(pairs))
+}
+
+export const silentIn = (hosts: ReadonlyMap<string, string | undefined>): string | undefined =>
+  hosts.keys().find((actor) => hosts.get(actor) === undefined)
+
+const storeCalls = (scene: Scene) =>
+  Effect.gen(function*() {
+    const { cluster, design: { actors }, stage: { draws, setting: { tempo }, violation }, store } = scene
+    const callsDuring = (work: Effect.Effect<unknown>) =>
+      Effect.suspend(() => {
+        const before = store.calls
+        return Effect.map(together([work, Effect.sleep(4 * tempo)]), () => store.calls - before)
+      })
+    const asks = Array.from({ length: 30 }, (_, i) => {
+      const actor = i % 2 === 0 ? draws.pick(actors) : `Player/new${i}`
+      return Effect.delay(locate(scene, draws.pick(cluster.names), [actor], tempo), i * tempo / 10)
+    })
+    const idle = yield* callsDuring(Effect.void)
+    const busy = yield* callsDuring(together(asks))
+    // a window may have one more periodic call of each kind from each node
+    if (busy <= idle + 2 * cluster.names.length) return
+    violation("no message touches the store", `30 asks took ${busy} calls, and the same time without them ${idle}`)
+  })
+
+const blockedId = (scene: Scene) =>
+  Effect.gen(function*() {
+    const { application, cluster, design, fleet, stage: { draws, eventually, setting: { tempo }, violation } } = scene
+    const node = draws.pick(cluster.names)
+    const actor = application.blocked = "Player/blocked"
+    const { capacity } = application.mailboxOf(actor)
+    const bound = 2 * capacity + Math.max(capacity, windows.leastWindow)
+    const told: Array<{ readonly deadLetter: unknown }> = []
+    const tell = Effect.map(application.tell("flood", actor), (message) => told.push(message))
+    const flood = yield* Effect.forkChild(fleet.at(node, Effect.replicateEffect(tell, capacity > 8 ? 20 : bound + 20)))
+
+    yield* Effect.sleep(2 * tempo)
+    const silent = silentIn(yield* locate(scene, node, design.actors, tempo))
+    if (silent !== undefined) violation("an id delays no other", `${silent} has not answered beside ${actor}`)
+    const kept = told.filter(({ deadLetter }) => deadLetter === undefined).length
+    if (kept > bound) violation("each buffer is bounded", `${kept} messages wait for a mailbox of ${capacity}`)
+    application.blocked = undefined
+    yield* eventually("senders go on", Effect.as(Fiber.join(flood), undefined))
+  })
+
+const deadHost = (scene: Scene) =>
+  Effect.gen(function*() {
+    const { application, cluster, design, fleet, history, stage: { draws, now, setting: { tempo }, violation } } = scene
+    const victim = draws.pick(fleet.hosts)
+    const node = draws.pick(cluster.names.filter((name) => name !== victim))
+    const before = yield* locate(scene, node, design.actors, tempo)
+    const lost = design.actors.filter((actor) => before.get(actor) === victim)
+    const recover = history.openFaults()
+    const killedAt = now()
+    cluster.machine(victim).kill()
+
+    yield* Effect.sleep(draws.size(1, 3 * tempo))
+    const tells = lost.map((actor) => Effect.replicateEffect(application.tell("mourner", actor), 12))
+    const beganAt = now()
+    yield* fleet.at(node, Effect.all(tells))
+    if (now() - beganAt > tempo) violation("an id delays no other", `tells to ${victim} took ${now() - beganAt} ms`)
+    const silent = silentIn(yield* locate(scene, node, design.actors.filter((actor) => !lost.includes(actor)), tempo))
+    if (silent !== undefined) violation("an id delays no other", `${silent} has not answered after ${victim} died`)
+
+    // this is 4 seconds at the default `lostAfter`, and Raft may first need an election
+    const bound = (design.ground === "shared store" ? 6.4 : 10) * tempo
+    yield* Effect.sleep(Math.max(0, killedAt + bound - now()))
+    const late = silentIn(yield* locate(scene, node, lost, tempo))
+    if (late !== undefined) violation("the ids of a dead host move", `${late} is silent after ${bound} ms`)
+    cluster.revive(victim)
+    yield* scene.calm
+    recover()
+  })
+
+const join = (scene: Scene) =>
+  Effect.gen(function*() {
+    const { cluster, design: { actors }, fleet, history, stage: { draws, setting: { tempo }, violation } } = scene
+    const node = draws.pick(cluster.names)
+    const before = yield* locate(scene, node, actors, tempo)
+    const known = history.activations.length
+    const joiner = yield* fleet.join
+    const asks = Effect.forever(Effect.delay(locate(scene, node, actors, 4 * tempo), tempo))
+    yield* Effect.raceFirst(scene.calm, asks)
+
+    const stray = history.activations.slice(known).find(({ actor, process: { name } }) =>
+      before.has(actor) && name !== joiner && name !== before.get(actor)
+    )
+    if (stray !== undefined) violation("a join moves ids only to the new node", `${nameOf(stray)}, as ${joiner} joined`)
+  })
+
+export const experiments = {
+  "the calls of the store are counted": { run: storeCalls, fits: ({ design }: Scene) => design.voters.length === 0 },
+  "a blocked id is flooded": { run: blockedId, fits: () => true },
+  "a host dies in a calm cluster": { run: deadHost, fits: ({ fleet }: Scene) => fleet.hosts.length > 1 },
+  "a host joins a calm cluster": { run: join, fits: ({ fleet }: Scene) => fleet.canGrow }
+}
