@@ -61,6 +61,19 @@ export const mayExceed = (): boolean => {
   return group instanceof Activation && group.home.phase !== "open" && group.home.excess++ < maxExcess
 }
 
+/** Lets the waiting senders exceed the capacity. A stash may fill the mailbox, and then they would never get room. */
+const admitAll = (cell: Cell): void => {
+  const { extras } = cell
+  if (extras === undefined) return
+  for (const backlog of extras.backlogs ?? []) backlog.flush()
+  for (let sender = extras.senders.shift(); sender !== undefined; sender = extras.senders.shift()) {
+    if (!sender.waiting) continue
+    sender.waiting = false
+    cell.enqueue(sender.message)
+    sender.resume()
+  }
+}
+
 class VirtualSelf extends SelfImpl {
   pipes = 0
 
@@ -183,6 +196,7 @@ export class Activation implements GroupLifecycle, Sleeper {
     const { cell, self } = this
     const onMarker = (): undefined => {
       if (this.phase !== "running" || cell.self !== self) return
+      if (this.home.phase === "sealed") admitAll(cell)
       if (this.home.phase === "sealed" && this.hasMessages) this.mark(isImpatient)
       else if (self.pipes === 0 || isImpatient) cell.leave()
       else this.home.site.after(pipeMillis, () => cell.self === self && this.mark(true))

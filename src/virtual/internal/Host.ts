@@ -230,6 +230,8 @@ export class Host implements Landlord, VirtualActors {
       if (owner !== site.placement.id || epoch < this.epochs[partition]!) continue
       let tenure = latest[partition]
       if (tenure?.epoch !== epoch || tenure.phase === "lost") {
+        // another host may assign it a partition after it has handed its own over, and nobody would take that one away
+        if (site.phase === "leaving") continue
         this.tenures.add(tenure = latest[partition] = new Tenure(this, partition, epoch))
       }
       if (tenure.phase !== "pending") continue
