@@ -53,11 +53,18 @@ const book = (id, request) =>
 
 const Mail = Task.make("Mail", { payload: { text: Schema.String } })
 const services = Layer.mergeAll(KeyValue.layer, DistributedLock.layer())
-const layerOn = (ground) =>
-  ActorNode.layer([Writer, Book, Mail.on(() => Effect.void)], { partitions: 24 }).pipe(
-    Layer.provideMerge(services),
-    Layer.provideMerge(ground)
-  )
+const types = [Writer, Book, Mail.on(() => Effect.void)]
+const layerOn = (ground, actors = ActorNode.layer(types, { partitions: 24 })) =>
+  actors.pipe(Layer.provideMerge(services), Layer.provideMerge(ground))
+
+/** On this store, transactions pass along a chain of stored sends. */
+const chained = DurableActors.layer(types).pipe(
+  Layer.provide(Layer.effect(
+    ActorStore.ActorStore,
+    Effect.map(ActorStore.ActorStore, (store) => ({ ...store, takesForeignWrites: () => false }))
+  )),
+  Layer.provide(ActorStore.layerConsensusWith({ partitions: 24 }))
+)
 
 const ids = idsUpTo(24)
 const hostOfWriter = (id) => Effect.flatMap(VirtualActor.ref(Writer, id), ActorRef.ask(new Where()))
@@ -65,10 +72,13 @@ const hostOfBook = (id) => book(id, new Where())
 const idsAt = (hostOf, { name }) => Effect.filter(ids, (id) => Effect.map(hostOf(id), (node) => node === name))
 
 /** `frozen` hosts `writer`, does not lead the store of keys, and does not host the `books`. */
-const start = Effect.gen(function*() {
+const start = Effect.fnUntraced(function*(actors?) {
   const cluster = yield* Nodes.make({ allowsDefect: (defect) => String(defect).includes(`the lock "x"`) })
   const peers = ["a", "b", "c"]
-  const nodes = yield* Effect.forEach(peers, (id) => cluster.start(id, layerOn(ClusterNode.layer({ id, peers }))))
+  const nodes = yield* Effect.forEach(
+    peers,
+    (id) => cluster.start(id, layerOn(ClusterNode.layer({ id, peers }), actors))
+  )
   yield* Effect.sleep("6 seconds")
   const { leader } = yield* nodes[0].run(Effect.flatMap(KeyValue.KeyValue, ({ replica }) => replica.status))
   const other = nodes.find(({ name }) => name === leader)
@@ -99,7 +109,7 @@ const targets = {
 describe("a frozen host", () => {
   /** The write is in the network while its process freezes, and arrives after the successor has read. */
   const afterLateWrite = Effect.fnUntraced(function*(target, around) {
-    const world = yield* start
+    const world = yield* start()
     const { cluster, frozen, other, third, writer } = world
     const { read, write } = target(world)
     // the first write of a node opens its session
@@ -125,24 +135,27 @@ describe("a frozen host", () => {
     })
   }
 
-  for (const name of ["a durable actor", "a transaction"]) {
-    story(`${name} refuses a write that has waited in a mailbox while the successor called`, function*() {
-      const world = yield* start
-      const { books, frozen, other, writer } = world
-      const { read, write } = targets[name](world)
-      yield* frozen.run(inside(writer, Effect.forkDetach(Effect.exit(Effect.delay(write, 200)))))
-      // a part waits for a limited time, so the successor must come soon
-      const held = yield* Effect.forkChild(other.run(book(books[0], new Hold({ millis: 4_900 }))))
-      yield* Effect.delay(frozen.pause, 300)
-      yield* other.run(Effect.eventually(Effect.timeout(inside(writer, book(books[1], new Read())), 200)))
-      expect(held.pollUnsafe()).toBeUndefined()
-      yield* Fiber.join(held)
-      expect(yield* other.run(Effect.delay(read, 1_000))).toEqual([])
-    })
+  for (const [name, actors] of [["a durable actor"], ["a transaction"], ["a transaction", chained]]) {
+    story(
+      `${name}${actors ? " in a chain" : ""} refuses a write that has waited in a mailbox while the successor called`,
+      function*() {
+        const world = yield* start(actors)
+        const { books, frozen, other, writer } = world
+        const { read, write } = targets[name](world)
+        yield* frozen.run(inside(writer, Effect.forkDetach(Effect.exit(Effect.delay(write, 200)))))
+        // a part waits for a limited time, so the successor must come soon
+        const held = yield* Effect.forkChild(other.run(book(books[0], new Hold({ millis: 4_900 }))))
+        yield* Effect.delay(frozen.pause, 300)
+        yield* other.run(Effect.eventually(Effect.timeout(inside(writer, book(books[1], new Read())), 200)))
+        expect(held.pollUnsafe()).toBeUndefined()
+        yield* Fiber.join(held)
+        expect(yield* other.run(Effect.delay(read, 1_000))).toEqual([])
+      }
+    )
   }
 
   story("sends no call when it wakes, and says whether one has left", function*() {
-    const { books: [id], cluster, frozen, other, third, writer } = yield* start
+    const { books: [id], cluster, frozen, other, third, writer } = yield* start()
     const outcomes = {}
     const attempt = (name, after, call) =>
       Effect.forkDetach(Effect.match(Effect.delay(call, after), {
@@ -184,7 +197,7 @@ describe("a host with its lease", () => {
   })
 
   story("a lock inside an activation protects KeyValue, and lets durable actors only be read", function*() {
-    const { books: [id], other, writer } = yield* start
+    const { books: [id], other, writer } = yield* start()
     const locked = (body) => other.run(inside(writer, DistributedLock.withLock("x")(() => body)))
     yield* locked(KeyValue.put("k", "v"))
     expect(yield* locked(book(id, new Read()))).toEqual([])

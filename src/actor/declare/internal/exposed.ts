@@ -62,6 +62,7 @@ export const exposedOf = (type: Type<never>, options: Exposure): Exposed<never, 
   const refuse = (reason: string): never => {
     throw new RangeError(`${subject} ${reason}`)
   }
+  if ("virtual" in type) refuse("a gateway serves only durable actors. Ask a virtual actor from a route of your own")
   for (const option of Object.keys(unknown)) refuse(`there is no option ${JSON.stringify(option)}`)
   if (typeof events !== "boolean") refuse("`events` must be a boolean")
   if (presence !== undefined && !Schema.isSchema(presence)) refuse("`presence` must be a Schema")

@@ -79,6 +79,7 @@ export const refCodec: Codec.Codec<ActorRef<never>> = {
   decode: (reader) => {
     const address = parse(reader.string())
     if (address === undefined) return reader.fail("not the address of an actor")
-    return binder?.refAt(address) ?? reader.fail("only an actor system can decode a ref")
+    return binder?.refAt(address) ??
+      reader.fail("only an actor system can decode a ref. In durable data, keep the id of a virtual actor instead")
   }
 }

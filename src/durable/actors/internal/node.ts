@@ -7,7 +7,7 @@ import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
-import type { AnyFiber } from "../../../actor/internal/fiber.js"
+import type { AnyFiber, References } from "../../../actor/internal/fiber.js"
 import type { HostReport } from "../../../cluster/contract/actors/data.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as ObservedLog from "../../../fibers/ObservedLog.js"
@@ -456,6 +456,16 @@ const connect = (parts: Parts, lineage: Lineage, equalLimits: { readonly [option
     driver.endpoint = lineage.marking(endpoint, (to) => timelines.withholds(to))
   })
 
+const placementOf = (parts: Parts, references: References): Parameters<Tenant["attach"]>[0] => {
+  const { driver, releases } = parts.env
+  return {
+    id: driver.state.id,
+    references,
+    typesOf: (host) => releases.typesOf(releaseOf(host)),
+    refresh: () => parts.isStarted && driver.refresh()
+  }
+}
+
 const zeroCounters = (): Environment["counters"] => ({
   steps: 0,
   crashes: 0,
@@ -556,12 +566,7 @@ export const make = (
     }
     const parts: Parts = new Parts(env, yield* Deferred.make<void, IncompatibleActor>())
     yield* connect(parts, lineage, isHost ? equalLimitsOf(options) : {})
-    tenant?.attach({
-      id: driver.state.id,
-      references: services,
-      typesOf: (host) => releases.typesOf(releaseOf(host)),
-      refresh: () => parts.isStarted && driver.refresh()
-    })
+    tenant?.attach(placementOf(parts, services))
     yield* Effect.addFinalizer(() => parts.stop(isHost))
     const refresh = () => {
       if (!parts.isStarted || tasks.isStopped) return []

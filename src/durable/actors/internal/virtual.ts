@@ -14,6 +14,11 @@ export type VirtualNeeds<T> = T extends { readonly isSingleton: boolean; readonl
 
 export const isVirtualType = (entry: object): entry is Type<never> => "virtual" in entry
 
+/** Throws for a virtual type. It is for functions whose types accept only durable ones. */
+export const assertDurable = (type: { readonly name: string }, remedy: string): void => {
+  if (isVirtualType(type)) throw new TypeError(`${type.name} is a virtual actor, and not a durable one. ${remedy}`)
+}
+
 /** Returns undefined if the list has none. */
 export const startVirtual = (
   types: ReadonlyArray<Type<never>>,

@@ -6,6 +6,7 @@ import type { Code, Type } from "../../../actor/declare/internal/types.js"
 import { attachmentOf, type Presentation } from "../../../durable/actors/internal/attachments.js"
 import { type ActorType, typeOf } from "../../../durable/actors/internal/schemas/ActorType.js"
 import { assertKnown } from "../../../durable/actors/internal/stores/options.js"
+import { assertDurable } from "../../../durable/actors/internal/virtual.js"
 import { clampedMillis } from "../../../fibers/clamping.js"
 import { type Doubt, doubts, type Options, type Problem, problems, type View } from "./types.js"
 
@@ -117,6 +118,7 @@ export const applicationOf = <R, P>(options: Options<R, P>): Application => {
   demand(Array.isArray(actors) && actors.length > 0, "actors must list at least one type with its handlers")
   for (const actor of actors) {
     demand(actor?.hasHandlers === true, `${actor?.name} has no handlers: pass the result of its \`on\``)
+    assertDurable(actor, "A check has no model of it. Test it with TestCluster in it.sim")
   }
   const types = new Map(actors.map(({ code, declared, name }) => [name, { type: typeOf(declared), code }]))
   demand(types.size === actors.length, "two actors have the same name")

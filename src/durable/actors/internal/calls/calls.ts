@@ -25,6 +25,7 @@ import type { Callee } from "../step/Callee.js"
 import { engineTypes } from "../step/FirstCallees.js"
 import { CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
 import type { Type } from "../types.js"
+import { assertDurable } from "../virtual.js"
 import type { OutgoingCall } from "./Caller.js"
 import { awaitJoinedRows } from "./deliverWaiting.js"
 import { joinTell, mayOnlyRead } from "./openTransactions.js"
@@ -53,7 +54,9 @@ export interface CallOptions {
 }
 
 /** Throws unless the node has the type. */
-export const targetOf = (node: Node, { declared, name }: Type<never>, id: string): Target => {
+export const targetOf = (node: Node, given: Type<never>, id: string): Target => {
+  assertDurable(given, "Use VirtualActor.ref, and the functions of ActorRef")
+  const { declared, name } = given
   const type = typeOf(declared)
   if (typeof id !== "string") throw new TypeError(`the id of ${name} must be a string, got ${typeof id}`)
   assertListed(node.env, type)

@@ -48,8 +48,13 @@ export const oneOf = (
     })
   )
 
-export const typeNamed = ({ types }: Environment, name: string): Effect.Effect<ActorType, OperationRefused> =>
-  Effect.map(oneOf("type", name, [...types.keys()]), () => types.get(name)!.type)
+export const typeNamed = ({ tenant, types }: Environment, name: string): Effect.Effect<ActorType, OperationRefused> => {
+  if (tenant?.types.includes(name) === true) {
+    const detail = `${name} is a virtual actor, and has no stored data. \`synod admin status\` counts its activations`
+    return Effect.fail(new OperationRefused({ reason: "NotFound", detail }))
+  }
+  return Effect.map(oneOf("type", name, [...types.keys()]), () => types.get(name)!.type)
+}
 
 export const revisionOf = (state: Value | undefined): string =>
   state === undefined

@@ -18,6 +18,7 @@ import { typeOf } from "../../../../durable/actors/internal/schemas/ActorType.js
 import { type Options as NodeOptions, type Settings, settingsOf } from "../../../../durable/actors/internal/settings.js"
 import { assertKnown } from "../../../../durable/actors/internal/stores/options.js"
 import type { Behavior, Code, Type } from "../../../../durable/actors/internal/types.js"
+import { assertDurable } from "../../../../durable/actors/internal/virtual.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
 import * as Requests from "../../../../fibers/Requests.js"
 import { settlingClock } from "../../../../fibers/testClock.js"
@@ -42,6 +43,9 @@ export const run = <A, E>(
   test: (actor: object) => Effect.Effect<A, E>
 ) =>
   Effect.gen(function*() {
+    for (const type of [behavior, ...others]) {
+      assertDurable(type, "Test it with DurableActorTest.layer around your ActorNode.layer")
+    }
     const { code, declared, name } = behavior
     if (code === undefined) throw new RangeError(`${name} has no handlers; call .on first`)
     assertKnown(`the jobs of ${name}`, jobs, (declared.jobs ?? []).map((Class) => String(tagOf(Class))))
