@@ -436,7 +436,7 @@ export class SystemImpl implements RemoteSystem {
     return Effect.flatMap(this.pace.inLoop, () => {
       const cell = ref as unknown as Cell | RemoteRef // the cell is the ref (see ActorRef.ts)
       if (cell instanceof RemoteRef) return cell.stop(millis)
-      if (isVirtual(cell.path)) {
+      if (cell.siblings === undefined) {
         return Effect.die(new TypeError(`${cell.path} is virtual, so only \`self.stop\` ends it`))
       }
       return Effect.asVoid(awaitEnd(cell, () => stop(cell, grant(cell, millis)), () => Effect.void))

@@ -157,8 +157,8 @@ export const closeWithMessages = (run: Run, draws: Draws): Effect.Effect<void> =
 
     const counts: Array<number> = []
     const logger = Logger.make(({ message }) => {
-      const count = /has dropped (\d+) message/.exec(String(message))?.[1]
-      if (count !== undefined) counts.push(Number(count))
+      const parts = [...String(message).matchAll(/has (?:dropped|refused) (\d+) message/g)]
+      if (parts.length > 0) counts.push(parts.reduce((sum, [, count]) => sum + Number(count), 0))
     })
     yield* Effect.gen(function*() {
       for (let left = draws.between(1, 4); left > 0; left--) refs.push(yield* ActorSystem.spawn(behavior, { shutdown }))
