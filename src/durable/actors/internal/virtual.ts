@@ -25,8 +25,8 @@ export const startVirtual = (
   { lostAfter, tracing }: Settings,
   isHost: boolean
 ): Effect.Effect<Tenant | undefined, NetworkJoinError, ActorStore | Scope.Scope> =>
-  Effect.flatMap(ActorStore, ({ isExclusive = false, network, node, partitions }) => {
+  Effect.flatMap(ActorStore, ({ isExclusive = false, isSingle = false, network, node, partitions }) => {
     const [first] = types as ReadonlyArray<Type<never> & { readonly start: typeof start }> // each carries it
-    const ground = { node, network, partitions, lostAfter, tracing, isHost, isExclusive }
+    const ground = { node, network, partitions, lostAfter, tracing, isHost, isExclusive: isExclusive || isSingle }
     return first?.start(types.map(({ virtual }) => virtual), ground) ?? Effect.undefined
   })

@@ -64,7 +64,8 @@ export const storeOn = (
   const opened: Effect.Effect<ActorStoreService, StoreError, Network | Scope.Scope> = plan.store._tag === "Postgres"
     ? inPostgres({ ...plan, partitions }, plan.store, connections!) // a node on PostgreSQL has them
     : inFolder({ ...plan, partitions }, consensus!, storage.hasFiles !== false) // only a node on PostgreSQL lacks it
-  return Effect.map(Effect.provideService(opened, Network, network), (store) => ({ ...store, services }))
+  const isSingle = plan.store._tag === "Single"
+  return Effect.map(Effect.provideService(opened, Network, network), (store) => ({ ...store, services, isSingle }))
 }
 
 const withDriver = <A>(load: () => Promise<A>) =>

@@ -95,6 +95,8 @@ export interface ActorStoreService {
   readonly maxCommitBytes: number
   /** True only if no other node can use the store while this service is open. */
   readonly isExclusive?: boolean
+  /** True for the folder of a single node, which no other node can reach before this one has stopped. */
+  readonly isSingle?: boolean
   /**
    * Whether transactions may give `commit` foreign writes. Otherwise they take the chain.
    *
