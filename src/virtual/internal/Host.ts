@@ -22,9 +22,12 @@ import { type Landlord, Tenure } from "./Tenure.js"
 import type { Census, Declared } from "./types.js"
 import { VirtualRef } from "./VirtualRef.js"
 
-/** The parts of `lostAfter` for which a lease lasts, and in which `stopping` may run after that. The rest is a margin. */
-const leaseShare = 0.8
-const stoppingShare = 0.16
+/**
+ * The parts of `lostAfter` for which a lease lasts, and in which `stopping` may run after that. The rest is a margin.
+ * A lease must outlast the death of Raft's leader: up to 0.2 until the next round, and up to 0.4 for each election.
+ */
+const leaseShare = 0.88
+const stoppingShare = 0.08
 
 const ticksPerLostAfter = 25
 const singletonRetryMillis = 1_000
