@@ -14,6 +14,7 @@ import { Network, type NetworkJoinError, type NetworkService } from "../../netwo
 import { hash } from "../../protocols/placement/Placement.js"
 import { Host, type Settings } from "./Host.js"
 import { pathOf } from "./paths.js"
+import { withRecentRefs } from "./recentRefs.js"
 import type { Placement } from "./Site.js"
 import { end, handOver, rest } from "./stop.js"
 import { type Census, type Declared, type Node, VirtualActors } from "./types.js"
@@ -67,7 +68,11 @@ export const start = (
     return {
       types: types.map(({ name }) => name).sort(),
       singletons: new Map(singletons.map(({ name }) => [name, hash(pathOf(name, "")) % ground.partitions])),
-      services: Context.add(Context.make(VirtualActors, { refOf: refsOf(host) }), ActorSystem.ActorSystem, service),
+      services: Context.add(
+        Context.make(VirtualActors, { refOf: withRecentRefs(refsOf(host)) }),
+        ActorSystem.ActorSystem,
+        service
+      ),
       attach: (placement) => {
         host.attach(placement)
         attached.openUnsafe()
