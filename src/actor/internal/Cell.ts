@@ -114,6 +114,8 @@ export interface Cell extends ActorRef<never> {
   resumesAfter(cause: Cause.Cause<unknown>): boolean
   /** Called when the instance has ended. */
   onExit(exit: AnyExit): void
+  /** Frees the parked fiber of an idle actor, unless something depends on it. The next Effect starts a new one. */
+  dropFiber(): void
   /** Ends this instance, but not the actor: its group starts the next one. */
   leave(): void
   /** Ends an instance that is idle or waits for its turn. */

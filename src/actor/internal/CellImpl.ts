@@ -12,14 +12,14 @@ import * as Scope from "effect/Scope"
 import { refusePromise } from "../../core/internal/promises.js"
 import { compareByIdentity } from "../../fibers/Identity.js"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
-import { endLater, resumeHere, withActor } from "./actorFiber.js"
+import { childrenOf, endLater, resumeHere, withActor } from "./actorFiber.js"
 import { admit, capacityOf, hold, release } from "./Capacity.js"
 import { type Cell, type CellOptions, Extras, type GroupLifecycle, type System } from "./Cell.js"
 import type { Children } from "./Children.js"
 import { Declared, declared, isRequest } from "./DeclaredFailures.js"
 import type { DispatchLoop, Runnable } from "./DispatchLoop.js"
 import { Answered, Ask, askTag, Delivery, isAsked, isSpecial, Note, noteTag, type Watcher } from "./Envelope.js"
-import { type AnyExit, type AnyFiber, type References } from "./fiber.js"
+import { type AnyExit, type AnyFiber, hasFinalizers, interrupt, type References } from "./fiber.js"
 import { asState, isGenerator } from "./generators.js"
 import type { Table } from "./Handlers.js"
 import * as Lifecycle from "./Lifecycle.js"
@@ -397,6 +397,16 @@ export class CellImpl implements Cell, Runnable {
     this.scoped = false
     this.asking = undefined
     Lifecycle.onExit(this, exit)
+  }
+
+  dropFiber(): void {
+    const { fiber, scope } = this
+    if (fiber === undefined || this.status !== IDLE || childrenOf(fiber).length > 0) return
+    // a function such as `annotateLogsScoped` has changed the context of the fiber until its finalizer runs
+    if (scope !== undefined && hasFinalizers(scope)) return
+    this.fiber = this.parked = undefined
+    this.scoped = false
+    interrupt(fiber)
   }
 
   leave(): void {

@@ -26,7 +26,7 @@ import {
 class CurrentActor extends Context.Service<CurrentActor, Cell>()("synod/actor/CurrentActor") {}
 
 /** Effect keeps the children of a fiber in a private field. */
-const childrenOf = (fiber: AnyFiber): ReadonlyArray<AnyFiber> => [
+export const childrenOf = (fiber: AnyFiber): ReadonlyArray<AnyFiber> => [
   ...(fiber as { readonly _children?: Set<AnyFiber> })._children ?? []
 ]
 
@@ -54,7 +54,9 @@ export const startFiber = (cell: Cell, begin: Effect.Effect<unknown, unknown, un
 
 const startProgram = (cell: Cell, given: Effect.Effect<unknown, unknown, unknown>): void => {
   const program = mayResume(cell.options.supervision) ? resumable(cell, given) : given
-  const fiber = cell.fiber = makeFiber(cell.system.FiberClass, cell.inherited, (exit) => cell.onExit(exit))
+  const fiber: AnyFiber = cell.fiber = makeFiber(cell.system.FiberClass, cell.inherited, (exit) => {
+    if (cell.fiber === fiber) cell.onExit(exit)
+  })
   AsyncContext.empty().runInAsyncScope(runNow, undefined, fiber, program)
 }
 

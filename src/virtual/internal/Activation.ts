@@ -169,6 +169,7 @@ export class Activation implements GroupLifecycle, Sleeper {
   sweep(idleSweeps: number): void {
     if (this.isUsed || !this.isIdle()) this.idleSweeps = 0
     else if (++this.idleSweeps >= idleSweeps) this.home.site.enqueue(() => this.sleep())
+    else if (this.idleSweeps === 1 && this.cell.fiber !== undefined) this.home.site.enqueue(() => this.cell.dropFiber())
     this.isUsed = false
   }
 

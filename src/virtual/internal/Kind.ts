@@ -5,8 +5,11 @@ import type { Definition } from "../../actor/internal/types.js"
 import type { Site } from "./Site.js"
 import type { Census, Declared } from "./types.js"
 
-/** An idle actor sleeps after between one and one and a half times its `sleepAfter`. */
+/** An idle actor sleeps after between one and one and a quarter times its `sleepAfter`. */
 const sweepsPerPeriod = 4
+
+/** The first sweep that finds an actor idle frees its fiber, which takes twice as much heap as the rest of it. */
+const maxSweepMillis = 15_000
 
 /** What a sweep needs of an activation. */
 export interface Sleeper {
@@ -40,12 +43,14 @@ export class Kind {
   }
 
   private sweepLater(): void {
-    if (this.isSweepDue || this.count === 0) return
+    const { isSingleton, sleepMillis } = this.declared
+    if (this.isSweepDue || this.count === 0 || isSingleton) return
     this.isSweepDue = true
-    this.site.after(this.declared.sleepMillis / sweepsPerPeriod, () => {
+    const sweeps = Math.max(sweepsPerPeriod, Math.ceil(sleepMillis / maxSweepMillis))
+    this.site.after(Math.min(maxSweepMillis, sleepMillis / sweepsPerPeriod), () => {
       this.isSweepDue = false
       // the group of such a cell is its activation
-      for (const cell of this.cells()) (cell.group as unknown as Sleeper).sweep(sweepsPerPeriod)
+      for (const cell of this.cells()) (cell.group as unknown as Sleeper).sweep(sweeps)
       this.sweepLater()
     })
   }
