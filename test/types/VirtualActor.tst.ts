@@ -14,7 +14,7 @@ const Counter = VirtualActor.make("Counter", { messages: [Score], private: [Tick
 const CounterLive = Counter.on({ Score: (sum) => Actor.reply(sum, sum), Tick: (sum) => sum })
 const Boss = VirtualActor.singleton("Boss", { messages: [Reset], initial: () => 0 }).on({ Reset: () => 0 })
 
-const needsOf = <A, E, R>(_: Layer.Layer<A, E, R>): R => undefined as never
+declare const needsOf: <A, E, R>(layer: Layer.Layer<A, E, R>) => R
 
 test("the state is what `initial` gives: as a value, from an Effect or from a generator", () => {
   const Plain = VirtualActor.make("Plain", { messages: [Reset], initial: ({ id }) => id })
