@@ -4,7 +4,7 @@
 // usage: node benchmarks/virtual.mjs [rates] [heap] [failover], after `npm run build`. Without a part, all run.
 import { Effect, Layer, ManagedRuntime, Option, References, Schema } from "effect"
 import { fork } from "node:child_process"
-import { randomBytes, randomInt, randomUUID } from "node:crypto"
+import { randomBytes, randomInt } from "node:crypto"
 import { once } from "node:events"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join } from "node:path"
@@ -214,7 +214,7 @@ const roles = {
   async failover(options) {
     const Located = VirtualActor.make("Located", {
       messages: [Where],
-      initial: () => ({ pid: process.pid, activation: randomUUID() })
+      initial: () => ({ pid: process.pid, activation: randomBytes(8).toString("hex") })
     }).on({ Where: (place) => Actor.reply(place, place) })
     const runtime = runtimeOf(ActorNode.layer([Located], options), "Error")
     const { services } = await runtime.runPromise(ActorStore.ActorStore)
