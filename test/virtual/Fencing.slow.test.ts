@@ -13,6 +13,8 @@ import {
   Task,
   VirtualActor
 } from "synod"
+import { actorKey, hashed, partitionOf } from "synod/durable/actors/internal/rows/rowKeys"
+import { transactionType } from "synod/durable/actors/internal/rows/transactions"
 import { Nodes, TestCluster } from "synod/testing"
 import { describe, expect } from "vitest"
 import { scaled } from "../scale.js"
@@ -54,11 +56,12 @@ const book = (id, request) =>
 const Mail = Task.make("Mail", { payload: { text: Schema.String } })
 const services = Layer.mergeAll(KeyValue.layer, DistributedLock.layer())
 const types = [Writer, Book, Mail.on(() => Effect.void)]
-const layerOn = (ground, actors = ActorNode.layer(types, { partitions: 24 })) =>
+const limits = { transactionTimeout: "1 minute" }
+const layerOn = (ground, actors = ActorNode.layer(types, { ...limits, partitions: 24 })) =>
   actors.pipe(Layer.provideMerge(services), Layer.provideMerge(ground))
 
 /** On this store, transactions pass along a chain of stored sends. */
-const chained = DurableActors.layer(types).pipe(
+const chained = DurableActors.layer(types, limits).pipe(
   Layer.provide(Layer.effect(
     ActorStore.ActorStore,
     Effect.map(ActorStore.ActorStore, (store) => ({ ...store, takesForeignWrites: () => false }))
@@ -70,6 +73,16 @@ const ids = idsUpTo(24)
 const hostOfWriter = (id) => Effect.flatMap(VirtualActor.ref(Writer, id), ActorRef.ask(new Where()))
 const hostOfBook = (id) => book(id, new Where())
 const idsAt = (hostOf, { name }) => Effect.filter(ids, (id) => Effect.map(hostOf(id), (node) => node === name))
+
+/** Returns a key whose transaction this node coordinates. */
+const keyAt = ({ name }) =>
+  Effect.map(
+    DurableActors.DurableActors,
+    ({ env: { driver: { state: { routes } } } }) =>
+      ids.find((key) =>
+        routes[partitionOf(actorKey(transactionType, hashed(key)), routes.length)].owner.endsWith(`:${name}`)
+      )
+  )
 
 /** `frozen` hosts `writer`, does not lead the store of keys, and does not host the `books`. */
 const start = Effect.fnUntraced(function*(actors?) {
@@ -86,14 +99,16 @@ const start = Effect.fnUntraced(function*(actors?) {
   const [writer] = yield* other.run(idsAt(hostOfWriter, frozen))
   const books = yield* other.run(idsAt(hostOfBook, other))
   const [thirds] = yield* other.run(idsAt(hostOfBook, third))
-  return { books, cluster, frozen, other, third, thirds, writer }
+  const key = yield* other.run(keyAt(third))
+  return { books, cluster, frozen, key, other, third, thirds, writer }
 })
 
 const story = (name, body) => it.sim(name, { seeds: scaled(1), timeout: "5 minutes" }, Effect.scoped(Effect.gen(body)))
 const fenced = (effect) => effect
 
-const both = ({ books, thirds }, text) =>
+const both = ({ books, key, thirds }, text) =>
   DurableActor.transaction([books[0], thirds].map((id) => DurableActor.part(Book, id, new Write({ text }))), {
+    key,
     timeout: "1 minute"
   })
 
@@ -124,14 +139,9 @@ describe("a frozen host", () => {
   })
 
   for (const [name, target] of Object.entries(targets)) {
-    story(`${name} refuses a write that was under way`, function*() {
-      expect(yield* afterLateWrite(target, fenced)).toEqual([])
-    })
-  }
-
-  for (const name of ["a durable actor", "KeyValue"]) {
-    story(`${name} takes such a write if it is unfenced`, function*() {
-      expect(yield* afterLateWrite(targets[name], DistributedLock.unfenced)).toEqual(["late"])
+    story(`${name} refuses a write that was under way, unless it is unfenced`, function*() {
+      expect(yield* Effect.scoped(afterLateWrite(target, fenced))).toEqual([])
+      expect(yield* Effect.scoped(afterLateWrite(target, DistributedLock.unfenced))).toEqual(["late"])
     })
   }
 
@@ -143,8 +153,7 @@ describe("a frozen host", () => {
         const { books, frozen, other, writer } = world
         const { read, write } = targets[name](world)
         yield* frozen.run(inside(writer, Effect.forkDetach(Effect.exit(Effect.delay(write, 200)))))
-        // a part waits for a limited time, so the successor must come soon
-        const held = yield* Effect.forkChild(other.run(book(books[0], new Hold({ millis: 4_900 }))))
+        const held = yield* Effect.forkChild(other.run(book(books[0], new Hold({ millis: 8_000 }))))
         yield* Effect.delay(frozen.pause, 300)
         yield* other.run(Effect.eventually(Effect.timeout(inside(writer, book(books[1], new Read())), 200)))
         expect(held.pollUnsafe()).toBeUndefined()

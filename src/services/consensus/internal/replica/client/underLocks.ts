@@ -28,7 +28,7 @@ const lost = ({ isTerm, name }: HeldLock) =>
   new Unavailable({
     reason: "LockLost",
     detail: isTerm === true
-      ? `this node is no longer the ${name}. Wrap a write that needs no leader in DistributedLock.unfenced`
+      ? `this node is no longer the ${name}. Wrap a write that does not depend on that in DistributedLock.unfenced`
       : `this node has lost the lock ${
         JSON.stringify(name)
       }. Close its Scope, or wrap a write that does not need it in DistributedLock.unfenced`
