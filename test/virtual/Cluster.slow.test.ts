@@ -5,7 +5,7 @@ import { TestCluster } from "synod/testing"
 import { describe, expect } from "vitest"
 import { scaled } from "../scale.js"
 import { it } from "../simulated.js"
-import { idsUpTo, makeWorld, Where } from "./world.js"
+import { idsUpTo, makeWorld, Note, Where } from "./world.js"
 
 const story = (name: string, body) =>
   it.sim(name, { seeds: scaled(2), timeout: "3 minutes" }, Effect.scoped(Effect.gen(body)))
@@ -63,6 +63,70 @@ describe("virtual actors in a cluster", () => {
     expect(yield* c.run(world.whereAll(ids, 500))).toContain("d")
     yield* Effect.andThen(Fiber.join(flood), Effect.sleep("145 seconds"))
     world.expectAllInOrder()
+  })
+
+  story("an id moves although its stash fills its mailbox, and its waiting senders go on", function*() {
+    const handled = []
+    const Hoarder = VirtualActor.make("Hoarder", {
+      messages: [Note],
+      mailbox: Mailbox.bounded(2),
+      initial: () => Effect.map(ActorSystem.ActorSystem, ({ node }) => node)
+    }).on((self) => ({
+      Note: (node, note) => {
+        if (node !== "b" || !self.unsafeStash(note)) handled.push(note.number)
+        return node
+      }
+    }))
+    const layer = ActorNode.layer([Hoarder], { partitions: 8 })
+    const { nodes: { a, b } } = yield* TestCluster.make(layer, { nodes: ["a", "b", "c"] })
+    yield* Effect.sleep("4 seconds")
+    let number = 0
+    const tell = (ref) => Effect.suspend(() => ActorRef.tell(ref, new Note({ from: "a", number: number++ })))
+    const fill = (id) =>
+      Effect.flatMap(VirtualActor.ref(Hoarder, id), (ref) => Effect.replicateEffect(Effect.delay(tell(ref), 10), 5))
+    yield* a.run(Effect.forEach(ids, fill))
+    expect(handled.length).toBeLessThan(number)
+    yield* Effect.andThen(b.stop, Effect.sleep("2 seconds"))
+    expect(handled.toSorted((x, y) => x - y)).toEqual(Array.from({ length: number }, (_, i) => i))
+  })
+
+  story("an id has one activation after its `initial` has failed while senders of two nodes waited", function*() {
+    const attempts = new Map<string, number>()
+    const Flaky = VirtualActor.make("Flaky", {
+      messages: [Note, Where],
+      mailbox: Mailbox.bounded(1),
+      *initial({ id }) {
+        const attempt = attempts.getOrInsert(id, 0) + 1
+        attempts.set(id, attempt)
+        if (attempt === 1) yield* Effect.delay(Effect.fail("no profile"), 500)
+        return attempt
+      }
+    }).on({ Note: (attempt) => attempt, Where: (attempt) => Actor.reply(`attempt ${attempt}`, attempt) })
+    const { nodes } = yield* TestCluster.make(ActorNode.layer([Flaky], { partitions: 4 }), {
+      nodes: ["a", "b", "c"],
+      allowsDefect: () => true
+    })
+    yield* Effect.sleep("4 seconds")
+    const ref = VirtualActor.ref(Flaky, "x")
+    const tell = Effect.flatMap(ref, ActorRef.tell(new Note({ from: "", number: 0 })))
+    const all = Object.values(nodes)
+    yield* Effect.forEach(all, (node) => node.run(Effect.replicateEffect(tell, 4)), { concurrency: "unbounded" })
+    yield* Effect.sleep("1 second")
+    for (const node of all) expect(yield* node.run(Effect.flatMap(ref, ActorRef.ask(new Where())))).toBe("attempt 2")
+  })
+
+  story("the last hosts stop together, and none waits for its deadline", function*() {
+    const { Player, layer } = makeWorld()
+    const layerOf = (name) => name < "x" ? layer({ partitions: 64 }) : ActorNode.layerCaller([Player])
+    const cluster = yield* TestCluster.make(layerOf, { nodes: ["a", "b", "x", "y", "z"] })
+    const { a, b, x, y, z } = cluster.nodes
+    yield* cluster.slow(a, [b, x, y, z], 20)
+    for (const delay of [0, 10, 30, 50, 80, 120]) {
+      yield* Effect.sleep("4 seconds")
+      const stops = Effect.all([a.stop, Effect.delay(b.stop, delay)], { concurrency: "unbounded" })
+      expect((yield* Effect.timeoutOption(stops, "2 seconds"))._tag, `after ${delay} ms`).toBe("Some")
+      yield* Effect.all([a.restart(), b.restart()])
+    }
   })
 
   for (const victim of ["a", "b", "c"]) {

@@ -119,6 +119,8 @@ export class Host implements Landlord, VirtualActors {
   }
 
   receiverAt(from: NodeId, { incarnation: lane, path }: Location): Cell | Obstacle {
+    // after a freeze, what has arrived meanwhile may come before the timer of the lease
+    this.checkLease()
     const number = hashIn(lane)
     const partition = number % this.gates.length
     const isMeant = (tenure: Tenure) => tenure.isAccepting && laneOf(number, tenure.epoch) === lane
@@ -194,7 +196,7 @@ export class Host implements Landlord, VirtualActors {
       this.tenures.delete(tenure)
       if (latest[partition] === tenure) latest[partition] = undefined
     }
-    // the cell whose end has caused this is still in its list
+    // the answer may start an actor, which must not happen within the end of another
     site.enqueue(() => this.answerSuccessors(partition))
     site.changed()
   }

@@ -51,6 +51,13 @@ export interface Remains {
   readonly hashes: ReadonlySet<number>
 }
 
+/** The cells of one type. A cell leaves before it terminates, and must then not take the name of its successor along. */
+class Cells extends Children<Cell> {
+  override remove(cell: Cell): void {
+    if (this.get(cell.name) === cell) super.remove(cell)
+  }
+}
+
 export class Tenure implements Home, Local {
   readonly site: Site
   phase: Home["phase"] = "pending"
@@ -108,7 +115,7 @@ export class Tenure implements Home, Local {
 
   activationOf(kind: Kind, path: string, hash: number): Activation | Obstacle {
     const known = this.cellAt(kind, path)?.group as Activation | undefined // as below
-    if (known !== undefined && known.phase !== "ended") {
+    if (known !== undefined) {
       known.isUsed = true
       return known
     }
@@ -148,7 +155,7 @@ export class Tenure implements Home, Local {
 
   private listOf(kind: Kind): Children<Cell> {
     return this.lists.getOrInsertComputed(kind, () => {
-      const list = new Children<Cell>()
+      const list = new Cells()
       kind.lists.add(list)
       this.site.system.forests.add(list)
       leases.set(list, this.fence)
@@ -170,6 +177,8 @@ export class Tenure implements Home, Local {
   }
 
   onEnded(activation: Activation): void {
+    // a sender that learns of this end may begin the next activation at once
+    activation.cell.siblings.remove(activation.cell)
     this.waiting.delete(activation)
     activation.kind.count--
     this.size--
@@ -268,7 +277,11 @@ export class Tenure implements Home, Local {
     for (const node of this.senders) this.send(node, "Close")
     for (const activation of this.activations) activation.abort()
 
-    const cutOff = (): void => this.activations.forEach((activation) => activation.cutOff())
+    const cutOff = (): void => {
+      // a timer may be a little early, and a `stopping` that began after it would never be interrupted
+      this.lostCutoff = -Infinity
+      for (const activation of this.activations) activation.cutOff()
+    }
     if (cutoff <= site.system.now()) cutOff()
     else site.after(cutoff - site.system.now(), cutOff)
     this.report()
