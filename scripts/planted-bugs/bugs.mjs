@@ -1254,6 +1254,38 @@ export const bugs = [
     bug: "false",
     scenario: "tasks",
     law: "runs of a cron task do not overlap"
+  },
+  {
+    name: "cut-off-host-keeps-its-activations",
+    file: "src/virtual/internal/Host.ts",
+    at: "for (const tenure of serving) «tenure.lose(cutoff)»",
+    bug: "undefined",
+    scenario: "virtual",
+    law: "an id has one activation at a time"
+  },
+  {
+    name: "frozen-activation-writes",
+    file: "src/services/internal/heldLocks.ts",
+    at: "const lease = «leaseOf(fiber)»",
+    bug: "undefined",
+    scenario: "virtual",
+    law: "late writes are fenced"
+  },
+  {
+    name: "message-overtakes-those-at-the-gate",
+    file: "src/virtual/internal/Gate.ts",
+    at: "const { entry, resume } = «queue.shift()!»",
+    bug: "queue.take((held) => held === queue.toArray().at(-1))",
+    scenario: "virtual",
+    law: "the messages of a sender keep their order"
+  },
+  {
+    name: "move-does-not-wait-for-senders",
+    file: "src/virtual/internal/Tenure.ts",
+    at: "this.site.onWait()\n    «this.askSenders()»",
+    bug: "(this.askSenders(), this.phase === \"closing\" && this.seal())",
+    scenario: "virtual",
+    law: "no message is lost"
   }
 ]
 

@@ -11,7 +11,7 @@ const run = (scenario, from: number, to: number, trace = false) =>
   Effect.runPromise(runRange({ from, to }, { profile: "durable", scenario, trace }))
 
 describe("the durable profile of the swarm", () => {
-  it.each(["load", "presence", "queues", "releases", "restores", "streams"])(
+  it.each(["load", "presence", "queues", "releases", "restores", "streams", "virtual"])(
     "finds no violation in the scenario %s",
     { timeout: scaled(120_000) },
     async (scenario) => {

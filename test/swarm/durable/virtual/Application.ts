@@ -38,6 +38,8 @@ const refOf = (actor: string) => {
 export class Application {
   /** While it is set, the handlers only note their messages, and the hooks neither wait nor fail. */
   isQuiet = false
+  /** While it is set, each handler writes, if its node has the service. */
+  isWriting = false
   /** The `initial` of this id waits until it is cleared. */
   blocked: string | undefined = undefined
   /** Called by each handler, with its node. */
@@ -173,7 +175,7 @@ export class Application {
     this.onStep(activation.process.name)
 
     const isPlain = this.isQuiet || deeds.length === 0 || draws.chance(0.65)
-    const deed = hasKeyValue && !this.isQuiet && draws.chance(0.15) ? "write" : isPlain ? undefined : draws.pick(deeds)
+    const deed = this.isWriting ? "write" : isPlain ? undefined : draws.pick(deeds)
     if (deed === "stash" && !wasStashed && self.unsafeStash(given)) {
       message.isStashed = true
       // no further message would arrive if the stash fills the mailbox

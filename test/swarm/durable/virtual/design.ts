@@ -40,7 +40,7 @@ export const boss = "Boss/"
 
 export const draw = (draws: Draws, { allows }: Observations): { design: Design; setting: Setting } => {
   // a run on Raft costs several times as much
-  const ground = draws.chance(0.8) ? "shared store" : draws.pick(["Raft", "ClusterNode", "ClusterNode"])
+  const ground = draws.chance(0.88) ? "shared store" : draws.pick(["Raft", "ClusterNode", "ClusterNode"])
   const tempo = draws.pick([300, 600, 600, 900])
   const count = draws.pick(ground === "shared store" ? [1, 2, 2, 3, 3, 4, 5] : [1, 3, 3, 3, 3, 4])
   const hosts = hostNames.slice(0, count)

@@ -106,6 +106,25 @@ const deadHost = (scene: Scene) =>
     recover()
   })
 
+/** Its messages and writes are under way when it freezes. `History` judges what they do when it thaws. */
+const frozenHost = (scene: Scene) =>
+  Effect.gen(function*() {
+    const { application, cluster, design: { actors }, fleet, history, stage: { draws, setting: { tempo } } } = scene
+    const victim = draws.pick(fleet.hosts)
+    const node = draws.pick(cluster.names.filter((name) => name !== victim))
+    const tellAll = fleet.at(node, Effect.forEach(actors, (actor) => application.tell("visitor", actor)))
+    const recover = history.openFaults()
+    application.isWriting = true
+    yield* Effect.andThen(tellAll, Effect.sleep(tempo / 10))
+    cluster.machine(victim).pause()
+
+    yield* Effect.replicateEffect(Effect.andThen(tellAll, Effect.sleep(3 * tempo)), draws.between(1, 4))
+    cluster.machine(victim).resume()
+    application.isWriting = false
+    yield* scene.calm
+    recover()
+  })
+
 const join = (scene: Scene) =>
   Effect.gen(function*() {
     const { cluster, design: { actors }, fleet, history, stage: { draws, setting: { tempo }, violation } } = scene
@@ -126,5 +145,6 @@ export const experiments = {
   "the calls of the store are counted": { run: storeCalls, fits: ({ design }: Scene) => design.voters.length === 0 },
   "a blocked id is flooded": { run: blockedId, fits: () => true },
   "a host dies in a calm cluster": { run: deadHost, fits: ({ fleet }: Scene) => fleet.hosts.length > 1 },
+  "a host freezes in a calm cluster": { run: frozenHost, fits: ({ fleet }: Scene) => fleet.hosts.length > 1 },
   "a host joins a calm cluster": { run: join, fits: ({ fleet }: Scene) => fleet.canGrow }
 }

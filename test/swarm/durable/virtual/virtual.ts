@@ -209,7 +209,10 @@ class Trial implements Scene {
 
   private readonly experiment = Effect.suspend(() => {
     const { count, draws, tell } = this.stage
-    const [name, { run }] = draws.pick(Object.entries(experiments).filter(([, { fits }]) => fits(this)))
+    const fitting = Object.entries(experiments).filter(([, { fits }]) => fits(this))
+    // only these few runs can show that writes are fenced
+    const isFencing = this.design.ground === "ClusterNode" && this.fleet.hosts.length > 1 && draws.chance(0.6)
+    const [name, { run }] = draws.pick(fitting.filter(([name]) => !isFencing || name.includes("freezes")))
     count(name)
     tell(name)
     return run(this)
