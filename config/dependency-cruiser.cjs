@@ -52,7 +52,7 @@ const rooms = {
   "lab/benchmark": [...told, "lab/testing"],
   "lab/workloads": [...told, "lab/testing", "lab/benchmark"],
   "lab/applications": [...told, ...tested],
-  server: clustered,
+  server: [...served, "cluster"],
   cli: [...told, "durable/gateway", "lab/catalogue", ...tested, "lab/applications", "server"]
 }
 
@@ -167,6 +167,7 @@ const shared = {
     "services/(effect-cluster|detector|lock)/internal/",
     "services/(internal/heldLocks|consensus/internal/replica/interface)",
     "cluster/internal/node",
+    "node/ProtocolNode",
     "virtual/",
     "durable/"
   ],

@@ -29,7 +29,8 @@ const arrows = {
   "durable/inbox": ["durable/tasks", "durable/workflows"],
   "durable/workflows": ["durable/actors"],
   "durable/tasks": ["durable/actors"],
-  "durable/actors": ["cluster"],
+  "durable/actors": ["cluster", "virtual"],
+  virtual: ["services/internal"],
   cluster: services,
   ...Object.fromEntries(services.map((room) => [room, ["services/consensus"]])),
   "services/consensus": ["services/internal"],
@@ -82,7 +83,7 @@ for (const room of rooms) {
   file(`src/${room}/Room.ts`)
   for (const other of rooms.filter((name) => name !== room)) {
     const rules = reachable(room).has(other) ? [] : [`direction-${flat(room)}`]
-    if (other === "services/internal" && !/^(services|cluster|durable)\b/.test(room)) rules.push("foreign-internals")
+    if (other === "services/internal" && !/^(services|cluster|virtual|durable)\b/.test(room)) rules.push("foreign-internals")
     const target = `${room.includes("/") ? "../.." : ".."}/${other}/Room.js`
     file(`src/${room}/To-${flat(other)}.ts`, target, ...rules)
     typeOnly(`src/${room}/TypesTo-${flat(other)}.ts`, target, "it", ...rules)

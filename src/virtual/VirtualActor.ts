@@ -152,7 +152,7 @@ export const singleton = maker(true) as unknown as Make<SingletonOptions, Single
 
 /**
  * Returns the ref of an id, or of a singleton. It starts nothing. The ref is valid forever and at each node, so it can be sent
- * in messages and stored. Dies if the node does not list the type.
+ * in messages. Dies if the node does not list the type.
  *
  * @since 0.10.0
  * @category refs
