@@ -16,8 +16,10 @@ import * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type * as Rpc from "effect/rpc/Rpc"
+import * as Scope from "effect/Scope"
 import * as Microtask from "../../../fibers/Microtask.js"
 import { internals } from "../../../fibers/resumption.js"
+import * as Standstill from "../../../time/Standstill.js"
 import type { ConsensusService } from "../../consensus/ReplicatedStateMachine.js"
 
 type Storage = MessageStorage["Service"]
@@ -36,18 +38,24 @@ export const remoteCallsOf = (consensus: ConsensusService): RemoteCalls => {
 
 /** Ends the calls before the server closes. Their callers then poll the storage, as after the move of a shard. */
 export const redirect = (calls: RemoteCalls): Effect.Effect<void> =>
-  Effect.uninterruptible(Effect.suspend(() => Effect.all(Array.from(calls), { discard: true })))
+  Effect.uninterruptible(
+    Effect.suspend(() => Effect.all(Array.from(calls), { concurrency: "unbounded", discard: true }))
+  )
 
 const againMillis = 10
+
+/** The call of a stream cannot end while its caller withholds an acknowledgement. */
+const endMillis = 1_000
 
 /** Repeats `unregister` until the call has ended. It misses a call that has not registered its handler yet. */
 const untilEnded = (unregister: Effect.Effect<void>, ended: Microtask.Latch): Effect.Effect<void> =>
   Effect.andThen(
     unregister,
-    Effect.raceFirst(
-      Effect.interruptible(ended.await),
-      Effect.interruptible(Microtask.forever(Effect.delay(unregister, againMillis)))
-    )
+    Effect.raceAllFirst([
+      ended.await,
+      Standstill.deadline(endMillis),
+      Microtask.forever(Effect.delay(unregister, againMillis))
+    ])
   )
 
 /**
@@ -66,7 +74,11 @@ export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage =
     return ofPresentRead.open
   })
 
-  const register = <R extends Rpc.Any>(message: IncomingRequest<R>, { isShutdown }: Sharding["Service"]) => {
+  const register = <R extends Rpc.Any>(
+    message: IncomingRequest<R>,
+    callerScope: Scope.Scope,
+    { isShutdown }: Sharding["Service"]
+  ) => {
     const { address, requestId } = message.envelope
     const ended = new Microtask.Latch()
     // the runners of several clusters may share a consensus
@@ -74,12 +86,15 @@ export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage =
       Effect.when(isShutdown),
       Effect.asVoid
     )
+    const forget = Effect.suspend(() => (calls.delete(end), ended.open))
     return Effect.gen(function*() {
       calls.add(end)
+      // the call of a stream outlasts its handler of replies, while it waits for a read
+      yield* Scope.addFinalizer(callerScope, forget)
       if (!(yield* isShutdown)) return yield* storage.registerReplyHandler(message)
       yield* skipReads
       return yield* new EntityNotAssignedToRunner({ address })
-    }).pipe(Effect.ensuring(Effect.suspend(() => (calls.delete(end), ended.open))))
+    })
   }
 
   return {
@@ -88,8 +103,8 @@ export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage =
       Effect.flatMap(
         Effect.serviceOption(Sharding),
         (sharding) =>
-          message._tag === "IncomingRequest" && Option.isSome(sharding)
-            ? register(message, sharding.value)
+          message._tag === "IncomingRequest" && message.callerScope !== undefined && Option.isSome(sharding)
+            ? register(message, message.callerScope, sharding.value)
             : storage.registerReplyHandler(message)
       ),
     unprocessedMessages: (shards, options) =>
