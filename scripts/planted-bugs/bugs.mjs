@@ -1266,8 +1266,8 @@ export const bugs = [
   {
     name: "frozen-activation-writes",
     file: "src/services/internal/heldLocks.ts",
-    at: "const lease = «leaseOf(fiber)»",
-    bug: "undefined",
+    at: "«lease !== undefined») found.push(lease)",
+    bug: "false",
     scenario: "virtual",
     law: "late writes are fenced"
   },

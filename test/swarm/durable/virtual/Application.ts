@@ -219,7 +219,8 @@ export class Application {
           return void (yield* this.ask(nameOf(activation), "Room/0", draws.size(tempo / 10, tempo)))
         case "write": {
           // the fork lets a write be under way when its process freezes or its lease ends
-          const put = Effect.flatMap(KeyValue.KeyValue, (store) => store.putBytes(activation.actor, Uint8Array.of(1)))
+          const value = { bytes: new TextEncoder().encode(String(activation.number)), contentType: "text/plain" }
+          const put = Effect.flatMap(KeyValue.KeyValue, (store) => store.putBytes(activation.actor, value))
           const write = Effect.map(put, ({ revision }) => history.onWrite(activation, revision))
           return yield* self.pipe(Effect.andThen(this.pause(2), write), () => new Piped())
         }

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import type { ActorSystem } from "../../../../src/actor/ActorSystem.js"
 import * as ClusterNode from "../../../../src/cluster/ClusterNode.js"
 import { SimulatedNode } from "../../../../src/cluster/internal/simulated.js"
 import * as ActorNode from "../../../../src/durable/actors/ActorNode.js"
@@ -22,7 +23,7 @@ export const rareEvents = ["several hosts join at once", "two hosts stop at once
 type Services = VirtualActors | DurableActors.DurableActors | ActorStore.ActorStore
 
 export class Fleet {
-  readonly hosts: Array<string> = []
+  readonly hosts: Array<string>
 
   constructor(
     private readonly stage: Stage,
@@ -30,7 +31,9 @@ export class Fleet {
     private readonly cluster: Cluster,
     private readonly store: SharedStore,
     private readonly application: Application
-  ) {}
+  ) {
+    this.hosts = [...stage.setting.hosts]
+  }
 
   /** Runs an effect at a node. Returns undefined if the node is down, or ends first. */
   at<A>(node: string, effect: Effect.Effect<A, never, Services>): Effect.Effect<A | undefined> {
@@ -49,7 +52,6 @@ export class Fleet {
 
   readonly start: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { callers, hosts } = this.stage.setting
-    this.hosts.push(...hosts)
     for (const name of [...hosts, ...callers]) yield* this.add(name)
   })
 
@@ -76,7 +78,7 @@ export class Fleet {
     return Layer.provideMerge(Layer.effectDiscard(this.application.overhear(process)), this.actorsOf(process))
   }
 
-  private actorsOf(process: Process) {
+  private actorsOf(process: Process): Layer.Layer<ActorSystem | Services, unknown, unknown> {
     const { application, design: { ground, joinersVote, voters }, hosts, stage: { setting } } = this
     const { options: { handoverTimeout, lostAfter, tracing }, partitions } = setting
     const options = { handoverTimeout, lostAfter, tracing }
@@ -98,7 +100,7 @@ export class Fleet {
     }))
     const actors = ActorNode.layer(types, { ...options, partitions })
     const services = Layer.provideMerge(KeyValue.layer, ClusterNode.layer({ lostAfter }))
-    const whole = ground === "Raft" ? actors : Layer.provide(actors, services)
+    const whole = ground === "Raft" ? actors : Layer.provideMerge(actors, services)
     return Layer.provide(whole, Layer.effect(SimulatedNode, placed))
   }
 
@@ -119,6 +121,13 @@ export class Fleet {
       leases: members.map(([key]) => key).filter((key) => key.startsWith("#lease/"))
     }))
     return this.at(node, Effect.orElseSucceed(found, () => undefined))
+  }
+
+  /** Returns the number of the activation that has last written the key of its actor. */
+  writerOf(actor: string): Effect.Effect<string | undefined> {
+    // only a run on `ClusterNode` calls this
+    const read = Effect.orDie(KeyValue.get(actor)) as Effect.Effect<Option.Option<string>>
+    return this.at("a", Effect.map(read, Option.getOrUndefined))
   }
 
   /** Makes one change. It leaves Raft its majority. */

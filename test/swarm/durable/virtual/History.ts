@@ -9,6 +9,7 @@ export const rareEvents = [
   "an activation loses its lease",
   "a frozen activation overlaps",
   "a stashed message moves",
+  "a virtual actor writes",
   "a message is lost in a fault",
   "a virtual mailbox overflows",
   "a failed ask has not run"
@@ -138,12 +139,19 @@ export class History {
   /** Notes a write that has succeeded. */
   onWrite(by: Activation, revision: number): void {
     const write = { by, revision }
+    this.stage.tell(`${nameOf(by)} has written the revision ${revision}`)
+    this.stage.count("a virtual actor writes")
     for (const other of this.writes) {
       const [first, second] = other.revision < revision ? [other, write] : [write, other]
       if (other.by.actor !== by.actor || first.by.number <= second.by.number) continue
       this.stage.violation("late writes are fenced", `${nameOf(second.by)} has written after ${nameOf(first.by)}`)
     }
     this.writes.push(write)
+  }
+
+  /** Notes the last write of a key. Its activation may have ended before it learned the result. */
+  onLastWrite(by: Activation): void {
+    this.onWrite(by, Infinity)
   }
 
   // ---- messages

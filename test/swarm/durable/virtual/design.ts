@@ -62,7 +62,7 @@ export const draw = (draws: Draws, { allows }: Observations): { design: Design; 
   const design: Design = {
     ground,
     voters,
-    joinersVote: voters.length > 1 && count === 3 && draws.chance(0.4),
+    joinersVote: voters.length > 1 && count === 3 && draws.chance(ground === "Raft" ? 0.3 : 0.7),
     hasFaults: draws.chance(0.55),
     maxLinkMillis: draws.pick([0, tempo / 50, tempo / 12]),
     actors: [...idsOf("Player", 8), ...idsOf("Room", 3), ...allows("singletons") ? [boss] : []],

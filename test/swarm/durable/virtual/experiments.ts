@@ -109,8 +109,10 @@ const deadHost = (scene: Scene) =>
 /** Its messages and writes are under way when it freezes. `History` judges what they do when it thaws. */
 const frozenHost = (scene: Scene) =>
   Effect.gen(function*() {
-    const { application, cluster, design: { actors }, fleet, history, stage: { draws, setting: { tempo } } } = scene
-    const victim = draws.pick(fleet.hosts)
+    const { application, cluster, design: { actors, ground }, fleet, history, stage: { draws, setting: { tempo } } } =
+      scene
+    const [host] = (yield* locate(scene, "a", [draws.pick(actors)], tempo)).values()
+    const victim = host ?? "a"
     const node = draws.pick(cluster.names.filter((name) => name !== victim))
     const tellAll = fleet.at(node, Effect.forEach(actors, (actor) => application.tell("visitor", actor)))
     const recover = history.openFaults()
@@ -118,11 +120,15 @@ const frozenHost = (scene: Scene) =>
     yield* Effect.andThen(tellAll, Effect.sleep(tempo / 10))
     cluster.machine(victim).pause()
 
-    yield* Effect.replicateEffect(Effect.andThen(tellAll, Effect.sleep(3 * tempo)), draws.between(1, 4))
+    yield* Effect.replicateEffect(Effect.andThen(tellAll, Effect.sleep(3 * tempo)), draws.pick([1, 2, 3, 3, 4]))
     cluster.machine(victim).resume()
     application.isWriting = false
     yield* scene.calm
     recover()
+    for (const actor of ground === "ClusterNode" ? actors : []) {
+      const writer = yield* fleet.writerOf(actor)
+      if (writer !== undefined) history.onLastWrite(history.activations[Number(writer)]!)
+    }
   })
 
 const join = (scene: Scene) =>
