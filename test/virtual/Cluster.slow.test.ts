@@ -1,6 +1,6 @@
 /** Virtual actors through joins, stops, crashes and partitions. */
 import { Clock, Effect, Fiber, Layer, Schedule, Schema, Stream } from "effect"
-import { Actor, ActorNode, ActorRef, ActorSystem, ClusterNode, KeyValue, Mailbox, VirtualActor } from "synod"
+import { Actor, ActorNode, ActorRef, ActorSystem, ClusterNode, KeyValue, Mailbox, Topic, VirtualActor } from "synod"
 import { TestCluster } from "synod/testing"
 import { describe, expect } from "vitest"
 import { scaled } from "../scale.js"
@@ -165,6 +165,22 @@ describe("virtual actors in a cluster", () => {
     yield* Effect.sleep("10 seconds")
     expect(world.overlaps).toEqual([])
     for (const numbers of world.notes.values()) expect(numbers).toEqual([...new Set(numbers)].toSorted((x, y) => x - y))
+  })
+
+  story("a publisher does not wait for a subscriber whose host has gone silent", function*() {
+    const world = makeWorld()
+    const cluster = yield* world.cluster(["a", "b", "c"])
+    const { a, b, c } = cluster.nodes
+    const id = ids[(yield* a.run(world.whereAll(ids))).indexOf("c")]
+    const topic = Topic.make("notes", [Note])
+    const millis = yield* a.run(Effect.scoped(Effect.gen(function*() {
+      yield* Topic.subscribe(topic, yield* VirtualActor.ref(world.Player, id))
+      yield* cluster.slow(c, [a, b], "1 minute")
+      const began = yield* Clock.currentTimeMillis
+      yield* Effect.replicateEffect(Topic.publish(topic, new Note({ from: "a", number: 0 })), 300)
+      return (yield* Clock.currentTimeMillis) - began
+    })))
+    expect(millis).toBeLessThan(500)
   })
 
   story("a singleton runs once without a message, and again after the death of its host", function*() {

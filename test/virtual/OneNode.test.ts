@@ -135,6 +135,31 @@ describe("a virtual actor", () => {
     }))
   })
 
+  story("does not wait in `stopping` for an actor that is asking it", function*() {
+    const saved = []
+    const Room = VirtualActor.make("Room", { messages: [Quit, Where], initial: () => 0 }).on({
+      *Quit() {
+        const guest = yield* VirtualActor.ref(Guest, "ann")
+        yield* ActorRef.tell(guest, new Quit())
+        yield* Effect.ignore(Effect.delay(ActorRef.ask(guest, new Where()), 10))
+        return 0
+      },
+      Where: () => Actor.reply("hall", 0)
+    })
+    const Guest = VirtualActor.make("Guest", {
+      messages: [Quit, Where],
+      initial: () => 0,
+      *stopping() {
+        const room = yield* VirtualActor.ref(Room, "hall")
+        saved.push(yield* Effect.orDie(ActorRef.ask(room, new Where())))
+      }
+    }).on((self) => ({ Quit: () => (self.stop(), 0), Where: () => Actor.reply("", 0) }))
+    const a = yield* alone([Room, Guest])
+    yield* a.run(Effect.flatMap(VirtualActor.ref(Room, "hall"), ActorRef.tell(new Quit())))
+    yield* Effect.sleep("1 second")
+    expect(saved).toEqual(["hall"])
+  })
+
   story("is refused beyond `maxActive`", function*() {
     const { Player, where, whereAll } = makeWorld({}, { maxActive: 2 })
     const a = yield* alone([Player])

@@ -21,6 +21,7 @@ import { type AnyFiber, ended, fork, interrupt } from "../../actor/internal/fibe
 import { lifted } from "../../actor/internal/generators.js"
 import { abandon, endBeforeRestart, finish, stopAll } from "../../actor/internal/Lifecycle.js"
 import { SelfImpl } from "../../actor/internal/SelfImpl.js"
+import { check } from "../../actor/internal/stalls.js"
 import { BUSY, GATED, IDLE, READY } from "../../actor/internal/Status.js"
 import type { ActorRef, Tagged } from "../../actor/internal/types.js"
 import * as ObservedLog from "../../fibers/ObservedLog.js"
@@ -244,6 +245,7 @@ export class Activation implements GroupLifecycle, Sleeper {
       : given
     this.phase = "stopping"
     cell.status = GATED
+    if (cell.mailbox.length > 0) check(cell) // `stopping` may wait for one of their senders
 
     const exit = reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void
     const ending = Effect.andThen(
@@ -264,9 +266,10 @@ export class Activation implements GroupLifecycle, Sleeper {
     return Effect.flatMap(stopChildren, () => {
       // a process that was frozen would save a state that its successor has since changed
       if (home.site.system.now() >= home.cutoff) return Effect.void
-      const run = Effect.suspend(() =>
-        lifted(stopping(cell.state as never, reason, cell.self as never)) as Effect.Effect<void>
-      )
+      const run = Effect.withFiber((fiber) => {
+        cell.more.closer = fiber
+        return lifted(stopping(cell.state as never, reason, cell.self as never)) as Effect.Effect<void>
+      })
       const logged = Effect.catchCause(
         withActor(cell, cell.instanceScope(), run) as Effect.Effect<void>,
         (cause) => ObservedLog.warning(`stopping of ${cell.path} failed`, cause)

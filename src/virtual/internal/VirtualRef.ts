@@ -25,8 +25,18 @@ const noWatchers = { add: (): void => {}, delete: (): boolean => false }
 
 /** The activation of an id at another node, in one epoch of its partition. */
 class Target extends RemoteRef {
-  constructor(private readonly ref: VirtualRef, private readonly passage: Passage) {
-    super(ref.system, { node: passage.node, path: ref.path, incarnation: laneOf(ref.hash, passage.epoch) })
+  private forTopics: Target | undefined = undefined
+
+  constructor(private readonly ref: VirtualRef, private readonly passage: Passage, isSubscriber = false) {
+    super(
+      ref.system,
+      { node: passage.node, path: ref.path, incarnation: laneOf(ref.hash, passage.epoch) },
+      isSubscriber
+    )
+  }
+
+  override get asSubscriber(): Target {
+    return this.forTopics ??= new Target(this.ref, this.passage, true)
   }
 
   divert(message: Tagged): boolean {
@@ -40,6 +50,7 @@ export class VirtualRef implements Equal.Equal {
   private passage: Passage | undefined = undefined
   private activation: Activation | undefined = undefined
   private target: Target | undefined = undefined
+  private subscriber: VirtualRef | undefined = undefined
   readonly status = GATED
 
   constructor(
@@ -76,6 +87,14 @@ export class VirtualRef implements Equal.Equal {
     return to === undefined || to instanceof Target || to instanceof Obstacle ? undefined : to
   }
 
+  /** The ref by which topics send to it. It shares the queue at the gate, and does not wait for a silent host. */
+  get asSubscriber(): VirtualRef {
+    return this.subscriber ??= Object.assign(Object.create(this), {
+      tell: (message: Tagged) => this.tell(message),
+      offer: (message: Tagged) => this.offer(message, "published")
+    })
+  }
+
   [Equal.symbol](that: unknown): boolean {
     return that instanceof VirtualRef && this.path === that.path
   }
@@ -90,11 +109,11 @@ export class VirtualRef implements Equal.Equal {
     return to instanceof Obstacle ? drop(this, message, to) : to.tell(message)
   }
 
-  offer(message: Tagged): Effect.Effect<void> | undefined {
+  offer(message: Tagged, how?: "published"): Effect.Effect<void> | undefined {
     const to = this.receiver()
     if (to === undefined) return this.gate.offer(this, message)
     if (to instanceof Obstacle) return void drop(this, message, to)
-    const wait = to.offer(message)
+    const wait = (how !== undefined && to instanceof Target ? to.asSubscriber : to).offer(message)
     return wait === undefined ? undefined : this.waitFor(wait, message)
   }
 
