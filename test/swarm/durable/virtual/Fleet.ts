@@ -16,7 +16,7 @@ import type { Cluster } from "../Cluster.js"
 import type { Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
 import type { Application } from "./Application.js"
-import { type Design, hostNames } from "./design.js"
+import type { Design } from "./design.js"
 
 export const rareEvents = ["several hosts join at once", "two hosts stop at once", "the only host restarts"]
 
@@ -47,7 +47,7 @@ export class Fleet {
 
   /** A single node on Raft has no network. */
   get canGrow(): boolean {
-    return this.design.voters.length !== 1 && this.hosts.length < hostNames.length
+    return this.design.voters.length !== 1 && this.hosts.length < this.design.hostNames.length
   }
 
   readonly start: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
@@ -57,7 +57,7 @@ export class Fleet {
 
   /** Adds a host, and returns its name. */
   readonly join: Effect.Effect<string> = Effect.suspend(() => {
-    const name = hostNames[this.hosts.length]!
+    const name = this.design.hostNames[this.hosts.length]!
     this.hosts.push(name)
     return Effect.as(this.add(name), name)
   })
@@ -113,21 +113,21 @@ export class Fleet {
     return undefined
   })
 
-  /** Returns the owners of the partitions, and the keys of the leases, as a node reads them from the store. */
-  placement(node: string) {
+  /** Returns the owners of the partitions, and the keys of the leases, as the first host reads them from the store. */
+  placement() {
     const view = Effect.flatMap(ActorStore.ActorStore, (store) => store.coordinate([], []))
     const found = Effect.map(view, ({ members, partitions }) => ({
       routes: JSON.stringify(partitions),
       leases: members.map(([key]) => key).filter((key) => key.startsWith("#lease/"))
     }))
-    return this.at(node, Effect.orElseSucceed(found, () => undefined))
+    return this.at(this.hosts[0]!, Effect.orElseSucceed(found, () => undefined))
   }
 
   /** Returns the number of the activation that has last written the key of its actor. */
   writerOf(actor: string): Effect.Effect<string | undefined> {
     // only a run on `ClusterNode` calls this
     const read = Effect.orDie(KeyValue.get(actor)) as Effect.Effect<Option.Option<string>>
-    return this.at("a", Effect.map(read, Option.getOrUndefined))
+    return this.at(this.hosts[0]!, Effect.map(read, Option.getOrUndefined))
   }
 
   /** Makes one change. It leaves Raft its majority. */
@@ -140,9 +140,9 @@ export class Fleet {
       count("two hosts stop at once")
       const some = draws.shuffled(hosts).slice(0, 2)
       yield* together(some.map((host) => Effect.delay(this.restart(host), draws.size(1, 2 * tempo))))
-    } else if (kind.startsWith("join") && this.hosts.length < hostNames.length - 1 && this.canGrow) {
+    } else if (kind.startsWith("join") && this.hosts.length < this.design.hostNames.length - 1 && this.canGrow) {
       yield* this.join
-      if (kind === "join" || this.hosts.length === hostNames.length - 1) return
+      if (kind === "join" || this.hosts.length === this.design.hostNames.length - 1) return
       count("several hosts join at once")
       yield* Effect.delay(this.join, draws.size(1, 2 * tempo))
     } else yield* this.restart(draws.pick(this.cluster.names))

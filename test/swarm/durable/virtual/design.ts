@@ -21,6 +21,8 @@ export interface TypeDesign {
 export interface Design {
   /** The shared store is like PostgreSQL. On Raft, the nodes are those of `ActorNode`, alone or on a `ClusterNode`. */
   readonly ground: "shared store" | "Raft" | "ClusterNode"
+  /** The names of the first hosts and of those that may join. They decide where the partitions belong. */
+  readonly hostNames: ReadonlyArray<string>
   /** The hosts that vote from the start. */
   readonly voters: ReadonlyArray<string>
   /** Whether the hosts that join later become voters. */
@@ -35,7 +37,6 @@ export interface Design {
   readonly hooks: ReadonlyArray<(typeof hooks)[number]>
 }
 
-export const hostNames = ["a", "b", "c", "d", "e", "f"]
 export const boss = "Boss/"
 
 export const draw = (draws: Draws, { allows }: Observations): { design: Design; setting: Setting } => {
@@ -43,6 +44,7 @@ export const draw = (draws: Draws, { allows }: Observations): { design: Design; 
   const ground = draws.chance(0.88) ? "shared store" : draws.pick(["Raft", "ClusterNode", "ClusterNode"])
   const tempo = draws.pick([300, 600, 600, 900])
   const count = draws.pick(ground === "shared store" ? [1, 2, 2, 3, 3, 4, 5] : [1, 3, 3, 3, 3, 4])
+  const hostNames = draws.fork("names").shuffled([..."abcdefghijklmnop"]).slice(0, 6)
   const hosts = hostNames.slice(0, count)
   const voters = ground === "shared store" ? [] : hosts.slice(0, 3)
   const callers = voters.length !== 1 && draws.chance(0.5) ? ["x"] : []
@@ -61,6 +63,7 @@ export const draw = (draws: Draws, { allows }: Observations): { design: Design; 
     Array.from({ length: draws.between(1, most) }, (_, i) => `${type}/${i}`)
   const design: Design = {
     ground,
+    hostNames,
     voters,
     joinersVote: voters.length > 1 && count === 3 && draws.chance(ground === "Raft" ? 0.3 : 0.7),
     hasFaults: draws.chance(0.55),

@@ -111,8 +111,8 @@ const frozenHost = (scene: Scene) =>
   Effect.gen(function*() {
     const { application, cluster, design: { actors, ground }, fleet, history, stage: { draws, setting: { tempo } } } =
       scene
-    const [host] = (yield* locate(scene, "a", [draws.pick(actors)], tempo)).values()
-    const victim = host ?? "a"
+    const [host] = (yield* locate(scene, fleet.hosts[0]!, [draws.pick(actors)], tempo)).values()
+    const victim = host ?? fleet.hosts[0]!
     const node = draws.pick(cluster.names.filter((name) => name !== victim))
     const tellAll = fleet.at(node, Effect.forEach(actors, (actor) => application.tell("visitor", actor)))
     const recover = history.openFaults()

@@ -167,9 +167,9 @@ class Trial implements Scene {
       for (const name of cluster.names) cluster.revive(name)
       const unready = yield* fleet.unreadiness
       if (unready !== undefined) return unready
-      const before = store.lateWrites === 0 ? yield* fleet.placement("a") : undefined
+      const before = store.lateWrites === 0 ? yield* fleet.placement() : undefined
       yield* Effect.sleep(5 * tempo)
-      const after = yield* fleet.placement("a")
+      const after = yield* fleet.placement()
       const isStill = before !== undefined && before.routes === after?.routes
       return isStill && fleet.running.length === cluster.names.length ? undefined : `the routes are ${after?.routes}`
     })
@@ -193,7 +193,7 @@ class Trial implements Scene {
     const answers = Effect.suspend(() => locate(this, draws.pick(cluster.names), actors, 4 * tempo))
     yield* eventually("each id answers", Effect.map(answers, silentIn))
     yield* eventually("no message is lost", Effect.sync(() => this.loss()))
-    yield* eventually("no stale lease stays", Effect.map(fleet.placement("a"), (view) => this.staleIn(view?.leases)))
+    yield* eventually("no stale lease stays", Effect.map(fleet.placement(), (view) => this.staleIn(view?.leases)))
   })
 
   private loss(): string | undefined {
