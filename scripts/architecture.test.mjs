@@ -83,7 +83,9 @@ for (const room of rooms) {
   file(`src/${room}/Room.ts`)
   for (const other of rooms.filter((name) => name !== room)) {
     const rules = reachable(room).has(other) ? [] : [`direction-${flat(room)}`]
-    if (other === "services/internal" && !/^(services|cluster|virtual|durable)\b/.test(room)) rules.push("foreign-internals")
+    if (other === "services/internal" && !/^(services|cluster|virtual|durable)\b/.test(room)) {
+      rules.push("foreign-internals")
+    }
     const target = `${room.includes("/") ? "../.." : ".."}/${other}/Room.js`
     file(`src/${room}/To-${flat(other)}.ts`, target, ...rules)
     typeOnly(`src/${room}/TypesTo-${flat(other)}.ts`, target, "it", ...rules)

@@ -499,7 +499,7 @@ export const bugs = [
   {
     name: "router-chooses-unreachable-routees",
     file: `${actor}/Route.ts`,
-    at: "|| «routee.isReachable»)\n",
+    at: "|| «routee.isReachable»\n",
     bug: "true",
     needs: ["actors", "group routers", "partition"]
   },

@@ -12,7 +12,7 @@ const hooks = ["slow initial", "failing initial", "slow stopping", "stopping tel
 export type Deed = (typeof deeds)[number]
 export type TypeName = "Player" | "Room" | "Boss"
 
-export interface TypeDesign {
+interface TypeDesign {
   readonly mailbox: Mailbox.Mailbox
   readonly onCrash: "restart" | "resume"
   readonly sleepAfter: number

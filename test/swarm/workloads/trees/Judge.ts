@@ -169,7 +169,12 @@ export class Judge {
     this.run.count(rareEvents[parent === undefined ? "root" : parent.kind === "actor" ? "owned" : "nested"])
   }
 
-  private requireEnded(property: string, what: string, nodes: ReadonlyArray<Node>, counts?: (node: Node) => boolean): void {
+  private requireEnded(
+    property: string,
+    what: string,
+    nodes: ReadonlyArray<Node>,
+    counts?: (node: Node) => boolean
+  ): void {
     const running = nodes.flatMap(subtree).find((node) => this.instances.has(node) && counts?.(node) !== false)
     if (running !== undefined) this.violation(property, `${what} while ${running.path} has an instance`)
   }
