@@ -1274,7 +1274,7 @@ export const bugs = [
   {
     name: "message-overtakes-those-at-the-gate",
     file: "src/virtual/internal/Gate.ts",
-    at: "const { entry, resume } = «queue.shift()!»",
+    at: "const { entry, isStashed, resume } = «queue.shift()!»",
     bug: "queue.take((held) => held === queue.toArray().at(-1))",
     scenario: "virtual",
     law: "the messages of a sender keep their order"

@@ -3,8 +3,8 @@
  * should be, and the leases say where it may still be.
  *
  * In each round a host writes a new row that names its partitions, and deletes its earlier ones. The row lasts for
- * `duration` from the start of that round by the clock of its holder, and for `duration + grace` by the clock of each
- * other host from when that has first read it. So a holder that is cut off has `grace` to end its work.
+ * `duration` from the start of that round by the clock of its holder. It states `duration + grace`, and lasts that long
+ * by the clock of each other host from when that has first read it. So a holder that is cut off has `grace` to end its work.
  *
  * Guarantee: if a host `covers` a partition in a round, `holders` names each other host whose lease on it is from an
  * earlier epoch and is still valid.
@@ -70,9 +70,10 @@ export class Leases {
   begin(now: number, partitions: ReadonlySet<number>): Round {
     const expired = [...this.rows].filter(([, row]) => this.isExpired(row)).map(([key]) => key)
     const deleted = [...this.own, ...expired]
+    const millis = Math.ceil(this.times.duration + this.times.grace)
     const written = partitions.size === 0
       ? undefined
-      : `${prefix}${this.serial++}/${digitsOf(partitions)}/${encodeURIComponent(this.holder)}`
+      : `${prefix}${this.serial++}/${millis}/${digitsOf(partitions)}/${encodeURIComponent(this.holder)}`
 
     // the next view shows the rows that failed rounds have left
     if (written !== undefined && this.own.size < 8) this.own.add(written)
@@ -116,8 +117,8 @@ export class Leases {
 
   private parse(key: string, now: number): Row | undefined {
     if (!key.startsWith(prefix)) return undefined
-    const [, , digits = "", holder = ""] = key.split("/")
-    return { holder: decodeURIComponent(holder), digits, expiresAt: now + this.times.duration + this.times.grace }
+    const [, , millis, digits = "", holder = ""] = key.split("/")
+    return { holder: decodeURIComponent(holder), digits, expiresAt: now + Number(millis) }
   }
 }
 

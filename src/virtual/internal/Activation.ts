@@ -14,9 +14,10 @@ import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import type { Reason } from "../../actor/DeathWatch.js"
 import { ownerOf, startFiber, withActor } from "../../actor/internal/actorFiber.js"
+import { maxExcess } from "../../actor/internal/Capacity.js"
 import type { Cell, GroupLifecycle } from "../../actor/internal/Cell.js"
 import type { Runnable } from "../../actor/internal/DispatchLoop.js"
-import { Ask, Note } from "../../actor/internal/Envelope.js"
+import { Ask, Note, Tick } from "../../actor/internal/Envelope.js"
 import { type AnyFiber, ended, fork, interrupt } from "../../actor/internal/fiber.js"
 import { lifted } from "../../actor/internal/generators.js"
 import { abandon, endBeforeRestart, finish, stopAll } from "../../actor/internal/Lifecycle.js"
@@ -35,8 +36,8 @@ const lost: Reason = { _tag: "NodeLost" }
 /** How long an activation that has to move waits for the results of its `pipe`s. */
 const pipeMillis = 5_000
 
-/** The number of messages that the activations of a tenure may tell without waiting while they move. */
-const maxExcess = 65_536
+/** The pauses before activations that follow each other with a stash, which may be what ends them. */
+const stashPauses = [0, 100, 200, 400, 1_000]
 
 /** The tenure to which an activation belongs. */
 export interface Home {
@@ -44,12 +45,12 @@ export interface Home {
   readonly phase: "pending" | "open" | "closing" | "sealed" | "lost"
   /** The time after which no code of the user may run any more. It is finite once the tenure is lost. */
   readonly cutoff: number
-  /** Counts the messages that have exceeded a capacity. */
+  /** Counts the messages by which its activations have exceeded a capacity. */
   excess: number
   /** Starts an activation as soon as no other node can run its id. */
   admit(activation: Activation): void
   onEnded(activation: Activation): void
-  refOf(path: string): ActorRef<never>
+  refOf(path: string): ActorRef<never> & { passOn(entry: Tagged): void }
 }
 
 /**
@@ -88,7 +89,13 @@ class VirtualSelf extends SelfImpl {
 
   override get ref(): ActorRef<Tagged> {
     const { cell, home } = this.activation
-    return home.refOf(cell.path) as ActorRef<Tagged> // it also accepts the private messages
+    return home.refOf(cell.path) as unknown as ActorRef<Tagged> // it also accepts the private messages
+  }
+
+  override forward<N extends Tagged>(to: ActorRef<N>, message: N): void {
+    const { cell, home } = this.activation
+    cell.more.onForward = home.site.relay
+    super.forward(to, message)
   }
 
   override pipe<A, E, R>(
@@ -113,6 +120,7 @@ export class Activation implements GroupLifecycle, Sleeper {
   /** Takes the message of a sender that has waited for room, and comes after the end. */
   onLateTell: ((message: Tagged) => void) | undefined = undefined
   private idleSweeps = 0
+  private restartsWithStash = 0
   /** Called when the activation has handled its present messages, and has stopped. */
   private onRetired: (() => void) | undefined = undefined
   private stoppingFiber: AnyFiber | undefined = undefined
@@ -130,6 +138,12 @@ export class Activation implements GroupLifecycle, Sleeper {
   private get hasMessages(): boolean {
     const { extras, mailbox, notes } = this.cell
     return mailbox.length > notes || (extras !== undefined && extras.senders.length + (extras.backlogs?.size ?? 0) > 0)
+  }
+
+  /** Whether it starts, stops, or has a message that no timer has sent. */
+  get isWorking(): boolean {
+    const { current, status } = this.cell
+    return this.phase !== "running" || this.hasMessages || (status === BUSY && !(current instanceof Tick))
   }
 
   makeSelf(): VirtualSelf {
@@ -157,6 +171,19 @@ export class Activation implements GroupLifecycle, Sleeper {
     this.onStarted()
     cell.status = READY
     cell.system.dispatch.schedule(cell as Cell & Runnable) // each cell is
+  }
+
+  /** Returns what takes the stash of an earlier activation. A start puts the stash before the waiting messages. */
+  stashInlet(): Cell {
+    const { cell } = this
+    if (this.phase !== "waiting") return cell
+    const add = (entry: Tagged): undefined => {
+      cell.more.stash.push(entry)
+      if (!(entry instanceof Ask)) return
+      entry.target = cell
+      if (entry.deadline < Infinity) entry.deadlines.add(entry)
+    }
+    return Object.assign(Object.create(cell), { ask: add, enqueue: add, offer: add, tell: add })
   }
 
   private onStarted(): void {
@@ -289,28 +316,37 @@ export class Activation implements GroupLifecycle, Sleeper {
   private onStopped(reason: Reason, hasState: boolean): void {
     const { cell, home, onRetired } = this
     this.stoppingFiber = this.onRetired = cell.state = undefined
-    const hasStash = (cell.extras?.stash.length ?? 0) > 0
-    const isMoving = home.phase === "sealed"
-    if (hasState && home.phase !== "lost" && (this.hasMessages || (hasStash && !isMoving && onRetired === undefined))) {
+    const { extras } = cell
+    // the timers have ended
+    if (extras !== undefined) extras.stash = extras.stash.filter((entry) => !(entry instanceof Note))
+    const hasStash = (extras?.stash.length ?? 0) > 0
+    const goesOn = hasState && home.phase !== "lost"
+
+    if (goesOn && (this.hasMessages || (hasStash && home.phase !== "sealed"))) {
       this.phase = "waiting"
       const cause = reason._tag === "Failed" ? reason.cause : undefined
       cell.system.event({ _tag: "Restarted", address: cell.address, life: ++cell.instance, cause })
-      home.admit(this)
+      const mayRepeat = hasStash && onRetired === undefined && home.phase !== "sealed"
+      this.restartsWithStash = mayRepeat ? Math.min(this.restartsWithStash + 1, stashPauses.length) : 0
+      const pause = stashPauses[this.restartsWithStash - 1] ?? 0
+      if (pause === 0) home.admit(this)
+      else home.site.after(pause, () => this.phase === "waiting" && home.admit(this))
     } else {
       // what a stashed message waits for will arrive at the next activation
-      const stash = hasState && hasStash && home.phase !== "lost" ? cell.extras!.stash.splice(0) : []
+      if (goesOn) { for (const entry of extras?.stash.splice(0) ?? []) this.passOn(entry) }
       finish(cell, reason)
-      for (const entry of stash) this.passOn(entry)
     }
     onRetired?.()
   }
 
   private passOn(entry: Tagged): void {
-    const ref = this.home.refOf(this.cell.path) as Cell // they have the same methods
-    if (!(entry instanceof Ask)) return void ref.tell(entry)
-    entry.stashed = false
-    entry.place = undefined
-    ref.ask(entry)
+    if (entry instanceof Ask) {
+      if (!entry.isWanted()) return
+      entry.stashed = false
+      entry.place = undefined
+      this.home.site.relay(entry)
+    }
+    this.home.refOf(this.cell.path).passOn(entry)
   }
 
   gone(cell: Cell): void {

@@ -17,7 +17,7 @@ import type { Activation } from "./Activation.js"
 import type { Kind } from "./Kind.js"
 import type { Site } from "./Site.js"
 
-/** The maximum number of messages that wait at all gates of a node, and the time for which they do. */
+/** If this many messages wait at a node, each of its gates takes only its equal share of that number. */
 const maxHeld = 100_000
 const maxHoldMillis = 60_000
 
@@ -41,11 +41,12 @@ export interface Passage {
 /** What a gate needs of a `VirtualRef`. */
 interface Recipient extends Pick<Activation["cell"], "address" | "options" | "system" | "offer"> {
   readonly kind: Kind
-  release(passage: Passage, entry: Tagged): void
+  release(passage: Passage, entry: Tagged, isStashed: boolean): void
 }
 
 interface Held {
   readonly entry: Tagged
+  isStashed: boolean
   /** Set while its sender waits for room. */
   resume: (() => void) | undefined
 }
@@ -63,15 +64,23 @@ export class Gate {
   private route: Ownership = { owner: "", epoch: 0 }
   private passage: Passage | undefined = undefined
   private readonly queues = new Map<Recipient, Ring<Held>>()
+  private heldCount = 0
   /** When the first message began to wait, or the last one left. */
   private movedAt = 0
   /** Whether the present owner has ever opened it. */
   private hasOpened = false
 
-  constructor(readonly site: Site, private readonly partition: number) {}
+  constructor(readonly site: Site, private readonly partition: number, private readonly partitions: number) {}
 
   get isHolding(): boolean {
     return this.queues.size > 0
+  }
+
+  /** Whether messages wait that will probably leave soon. */
+  get isAboutToSend(): boolean {
+    const { movedAt, passage, site } = this
+    if (!this.isHolding || passage?.isOpen === true) return false
+    return !this.isOwnerLost && site.system.now() - movedAt < site.lostAfter
   }
 
   private get owner(): NodeId {
@@ -103,7 +112,7 @@ export class Gate {
       const oldest = to.options.mailbox.overflow === "drop-oldest" ? this.queues.get(to)?.shift() : undefined
       this.overflow(to, oldest?.entry ?? entry)
       if (oldest === undefined) return "dropped"
-      this.site.heldCount--
+      this.count(-1)
     }
     this.add(to, entry)
     return "enqueued"
@@ -130,10 +139,10 @@ export class Gate {
     if (site.system.isTraced) arrived(message, spanOf(message))
     if (entry instanceof Ask && entry.deadline < Infinity) entry.deadlines.add(entry)
 
-    const held = { entry, resume }
+    const held = { entry, isStashed: false, resume }
     const isFirst = queues.size === 0
     queues.getOrInsertComputed(to, () => new Ring()).push(held)
-    site.heldCount++
+    this.count(1)
     if (isFirst) {
       this.movedAt = site.system.now()
       this.advance()
@@ -142,8 +151,14 @@ export class Gate {
     return held
   }
 
+  private count(added: number): void {
+    this.heldCount += added
+    this.site.heldCount += added
+  }
+
   private isFull(to: Recipient): boolean {
-    return this.site.heldCount >= maxHeld || (this.queues.get(to)?.length ?? 0) >= to.options.mailbox.capacity
+    const isCrowded = this.site.heldCount >= maxHeld && this.heldCount * this.partitions >= maxHeld
+    return isCrowded || (this.queues.get(to)?.length ?? 0) >= to.options.mailbox.capacity
   }
 
   private overflow(to: Recipient, entry: Tagged): void {
@@ -156,7 +171,7 @@ export class Gate {
     if (queue === undefined) return
     const before = queue.length
     queue.retain((held) => !isRemoved(held))
-    this.site.heldCount -= before - queue.length
+    this.count(queue.length - before)
     if (queue.length === 0) this.queues.delete(to)
   }
 
@@ -211,9 +226,9 @@ export class Gate {
         if (link === undefined) return this.close()
         if (link !== "local" && link.isBusy) return link.host.poll(this.resumeFlush)
 
-        const { entry, resume } = queue.shift()!
-        site.heldCount--
-        if (!(entry instanceof Ask) || entry.isWanted()) to.release(passage, entry)
+        const { entry, isStashed, resume } = queue.shift()!
+        this.count(-1)
+        if (!(entry instanceof Ask) || entry.isWanted()) to.release(passage, entry, isStashed)
         resume?.()
       }
       queues.delete(to)
@@ -257,7 +272,7 @@ export class Gate {
     queues.clear()
     let count = 0
     for (const [to, queue] of all) {
-      site.heldCount -= queue.length
+      this.count(-queue.length)
       count += queue.length
       for (const { entry, resume } of queue.toArray()) {
         drop(to, entry, unreachable)

@@ -13,10 +13,11 @@ import { unescape } from "../../core/Names.js"
 import type { NodeId } from "../../core/NodeId.js"
 import { holderOf, Leases, type Round } from "../../protocols/placement/Leases.js"
 import { hash, type Ownership } from "../../protocols/placement/Placement.js"
+import { Barrier } from "./Barrier.js"
 import { unlisted } from "./declare.js"
 import { Gate } from "./Gate.js"
 import { Kind } from "./Kind.js"
-import { hashIn, laneOf, pathOf, prefixIn, prefixOf } from "./paths.js"
+import { epochIn, hashIn, isStashLane, laneOf, pathOf, prefixIn, prefixOf } from "./paths.js"
 import { type Placement, Site } from "./Site.js"
 import { type Landlord, Tenure } from "./Tenure.js"
 import type { Census, Declared } from "./types.js"
@@ -54,6 +55,7 @@ export class Host implements Landlord, VirtualActors {
   readonly site: Site
   readonly tenures = new Set<Tenure>()
   readonly gates: ReadonlyArray<Gate>
+  private readonly barrier: Barrier
   /** By the prefix of their paths. */
   private readonly kinds: ReadonlyMap<string, Kind>
   /** By partition: the latest tenure, and the latest epoch that this node has heard of. */
@@ -70,7 +72,10 @@ export class Host implements Landlord, VirtualActors {
   constructor(system: SystemImpl, types: ReadonlyArray<Declared>, private readonly settings: Settings) {
     const site = this.site = new Site(system, settings.lostAfter, (from, message) => this.receive(from, message))
     site.onWait = () => this.tickLater()
-    this.gates = Array.from({ length: settings.partitions }, (_, partition) => new Gate(site, partition))
+    const { partitions } = settings
+    this.gates = Array.from({ length: partitions }, (_, partition) => new Gate(site, partition, partitions))
+    this.barrier = new Barrier(site, this.gates)
+    site.onChange = () => this.barrier.advance()
     this.epochs = this.gates.map(() => 0)
     this.kinds = new Map(types.map((declared) => [prefixOf(declared.name), new Kind(site, declared)]))
   }
@@ -99,8 +104,8 @@ export class Host implements Landlord, VirtualActors {
     return this.kinds.has(prefixOf(type))
   }
 
-  refOf(path: string): ActorRef<never> {
-    return this.site.system.refAt({ node: anyNode, path, incarnation: 0 })
+  refOf(path: string): VirtualRef {
+    return this.site.system.refAt({ node: anyNode, path, incarnation: 0 }) as VirtualRef // `refAt` has made it
   }
 
   refAt(path: string): ActorRef<never> {
@@ -123,17 +128,18 @@ export class Host implements Landlord, VirtualActors {
     this.checkLease()
     const number = hashIn(lane)
     const partition = number % this.gates.length
-    const isMeant = (tenure: Tenure) => tenure.isAccepting && laneOf(number, tenure.epoch) === lane
+    const isStash = isStashLane(lane)
+    const isMeant = (tenure: Tenure) => tenure.isAccepting && laneOf(number, tenure.epoch, isStash) === lane
     const latest = this.latest[partition]
     const tenure = latest !== undefined && isMeant(latest) ? latest : this.tenuresOf(partition).find(isMeant)
     if (tenure === undefined) {
       // the sender has missed the end of a tenure
-      this.site.send(from, { _tag: "Close", partition, epoch: Math.floor(lane / 2 ** 32) })
+      this.site.send(from, { _tag: "Close", partition, epoch: epochIn(lane) })
       return unreachable
     }
     tenure.onMessage(from)
     const found = tenure.activationOf(this.kindAt(path), path, number)
-    return found instanceof Obstacle ? found : found.cell
+    return found instanceof Obstacle ? found : isStash ? found.stashInlet() : found.cell
   }
 
   private tenuresOf(partition: number): ReadonlyArray<Tenure> {
@@ -168,6 +174,10 @@ export class Host implements Landlord, VirtualActors {
     }
   }
 
+  onSynced(from: NodeId, number: number): void {
+    this.barrier.onSynced(from, number)
+  }
+
   /** Hands a partition over if it has got a later epoch. */
   private learn(partition: number, epoch: number): void {
     if (epoch <= this.epochs[partition]!) return
@@ -185,11 +195,20 @@ export class Host implements Landlord, VirtualActors {
       }
       if (earlier.length === 0) successors.get(partition)!.delete(node)
       const hashes = earlier.flatMap(({ activations }) => activations.map((activation) => activation.hash))
-      site.send(node, { _tag: "Remains", partition, epoch, holder, epochs: earlier.map((one) => one.epoch), hashes })
+      const epochs = earlier.map((one) => one.epoch)
+      const answer = () => site.send(node, { _tag: "Remains", partition, epoch, holder, epochs, hashes })
+      if (earlier.some(({ phase }) => phase === "sealed")) this.barrier.after(`${partition} ${node}`, answer)
+      else answer()
     }
   }
 
   onProgress(tenure: Tenure): void {
+    // the lease on its partition ends with it, and a successor then waits no longer
+    if (tenure.isOver && tenure.phase === "sealed") this.barrier.after(tenure, () => this.report(tenure))
+    else this.report(tenure)
+  }
+
+  private report(tenure: Tenure): void {
     const { latest, site } = this
     const { partition } = tenure
     if (tenure.isOver) {
@@ -309,13 +328,15 @@ export class Host implements Landlord, VirtualActors {
   }
 
   private tickLater(): void {
-    const { gates, site, tenures } = this
-    if (this.isTickDue || (site.heldCount === 0 && !tenures.values().some(({ needsTicks }) => needsTicks))) return
+    const { barrier, gates, site, tenures } = this
+    if (this.isTickDue) return
+    if (site.heldCount === 0 && !barrier.needsTicks && !tenures.values().some(({ needsTicks }) => needsTicks)) return
     this.isTickDue = true
     site.after(site.lostAfter / ticksPerLostAfter, () => {
       this.isTickDue = false
       for (const tenure of tenures) tenure.tick()
       for (const gate of gates) if (gate.isHolding) gate.tick()
+      barrier.tick()
       if (this.leases?.isExpiryDue(site.system.now()) === true) site.placement.refresh()
       site.changed()
       this.tickLater()

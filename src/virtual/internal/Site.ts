@@ -1,5 +1,7 @@
 /** What all parts of the virtual actors of one node share: the actor system, the timers, and the way to other nodes. */
 import * as Effect from "effect/Effect"
+import { onLeave } from "../../actor/internal/actorFiber.js"
+import type { Ask } from "../../actor/internal/Envelope.js"
 import { type AnyFiber, interrupt, type References } from "../../actor/internal/fiber.js"
 import type { Handover } from "../../actor/internal/remote/frames.js"
 import type { Peer } from "../../actor/internal/remote/Peer.js"
@@ -33,6 +35,9 @@ export class Site {
   phase: "running" | "resting" | "leaving" | "ended" = "running"
   /** Called when some part has begun to wait, and needs ticks. */
   onWait = (): void => {}
+  onChange = (): void => {}
+  /** The asks whose answers have yet to pass through this node, because an actor has forwarded them or has moved. */
+  readonly relayed = new Set<Ask>()
   private readonly timers = new Set<AnyFiber>()
   private readonly chores = new Ring<() => void>()
   private isWorking = false
@@ -105,7 +110,13 @@ export class Site {
     })
   }
 
+  readonly relay = (ask: Ask): void => {
+    this.relayed.add(ask)
+    onLeave(ask, () => this.relayed.delete(ask) && this.relayed.size === 0 && this.changed())
+  }
+
   changed(): void {
+    this.onChange()
     for (const test of this.conditions) test()
   }
 

@@ -7,7 +7,8 @@
  *        <-             Close     the owner has lost the partition
  *        ->             Closed    follows the sender's last message
  * owner -> predecessor  Query     repeated for as long as that host has a lease on the partition
- *       <-              Remains   the ids that it still runs in earlier epochs. It starts no others
+ *       <-              Remains   the ids that it still runs in earlier epochs. It starts no others, and what
+ *                                 those have sent has arrived (see `Barrier`)
  * ```
  * A tenure is `pending` until its lease is in the store, `closing` until its senders have confirmed, and `sealed` while
  * its activations handle their last messages. Without a lease it is `lost`.
@@ -20,7 +21,6 @@
 import type { Cell } from "../../actor/internal/Cell.js"
 import { Children } from "../../actor/internal/Children.js"
 import { type Obstacle, overflow, terminated } from "../../actor/internal/remote/Obstacle.js"
-import type { ActorRef } from "../../actor/internal/types.js"
 import type { NodeId } from "../../core/NodeId.js"
 import { nodeOf } from "../../protocols/placement/Placement.js"
 import { leases } from "../../services/internal/heldLocks.js"
@@ -42,7 +42,7 @@ export interface Landlord {
   /** Called when a tenure has been sealed or lost, and each time that it has half as many activations left. */
   onProgress(tenure: Tenure): void
   onSingletonEnded(kind: Kind): void
-  refOf(path: string): ActorRef<never>
+  readonly refOf: Home["refOf"]
 }
 
 /** What a predecessor still runs. */
@@ -103,7 +103,7 @@ export class Tenure implements Home, Local {
     return [...this.lists.values()].flatMap((list) => list.inStartOrder().map(({ group }) => group as Activation))
   }
 
-  refOf(path: string): ActorRef<never> {
+  refOf(path: string): ReturnType<Home["refOf"]> {
     return this.landlord.refOf(path)
   }
 

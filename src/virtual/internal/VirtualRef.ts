@@ -27,16 +27,13 @@ const noWatchers = { add: (): void => {}, delete: (): boolean => false }
 class Target extends RemoteRef {
   private forTopics: Target | undefined = undefined
 
-  constructor(private readonly ref: VirtualRef, private readonly passage: Passage, isSubscriber = false) {
-    super(
-      ref.system,
-      { node: passage.node, path: ref.path, incarnation: laneOf(ref.hash, passage.epoch) },
-      isSubscriber
-    )
+  constructor(private readonly ref: VirtualRef, private readonly passage: Passage, use?: "topics" | "stash") {
+    const incarnation = laneOf(ref.hash, passage.epoch, use === "stash")
+    super(ref.system, { node: passage.node, path: ref.path, incarnation }, use === "topics")
   }
 
   override get asSubscriber(): Target {
-    return this.forTopics ??= new Target(this.ref, this.passage, true)
+    return this.forTopics ??= new Target(this.ref, this.passage, "topics")
   }
 
   divert(message: Tagged): boolean {
@@ -130,9 +127,18 @@ export class VirtualRef implements Equal.Equal {
     else this.deliver(to, message)
   }
 
+  /** Sends a message that an activation has stashed to the next one, which gets it before all others. */
+  passOn(entry: Tagged): void {
+    const passage = this.gate.openPassage()
+    if (passage !== undefined && admits(passage, this)) this.release(passage, entry, true)
+    else this.gate.add(this, entry).isStashed = true
+  }
+
   /** Sends a message that has waited at the gate, while later ones still wait there. */
-  release(passage: Passage, entry: Tagged): void {
-    this.deliver(this.through(passage), entry)
+  release(passage: Passage, entry: Tagged, isStashed: boolean): void {
+    const to = this.through(passage)
+    if (!isStashed || to instanceof Obstacle) this.deliver(to, entry)
+    else this.deliver(to instanceof Target ? new Target(this, passage, "stash") : this.activation!.stashInlet(), entry)
   }
 
   private receiver(): Cell | Target | Obstacle | undefined {

@@ -43,7 +43,7 @@ export interface Tenant {
   readonly census: () => ReadonlyArray<Census>
   /** Whether it has had a lease, which has run out. */
   readonly hasLostLease: () => boolean
-  /** Whether activations are left. */
+  /** Whether activations or forwarded asks are left. */
   readonly isBusy: () => boolean
   /** The steps of a stop: see `stop.ts`. */
   readonly rest: (hasSuccessor: boolean, millis: number) => Effect.Effect<void>
@@ -83,7 +83,7 @@ export const start = (
       },
       census: () => host.census,
       hasLostLease: () => host.cutoff > -Infinity && host.site.system.now() >= host.cutoff,
-      isBusy: () => host.tenures.values().some(({ size }) => size > 0),
+      isBusy: () => host.site.relayed.size > 0 || host.tenures.values().some(({ size }) => size > 0),
       rest: (hasSuccessor, millis) => rest(host, hasSuccessor, millis),
       handOver: handOver(host),
       end: (isOrderly) => end(host, isOrderly)

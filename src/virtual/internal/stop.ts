@@ -8,13 +8,16 @@
  */
 import * as Effect from "effect/Effect"
 import * as ObservedLog from "../../fibers/ObservedLog.js"
+import { sleep } from "../../time/Durations.js"
 import * as Standstill from "../../time/Standstill.js"
+import type { Activation } from "./Activation.js"
 import type { Host } from "./Host.js"
 
-/** How often the last node lets its actors sleep. They may wake each other forever. */
+/** How long the last node waits for its actors to finish their work, and how often it then lets them sleep. They may go on forever. */
+const drainMillis = 4_000
 const maxRounds = 16
 
-/** The time for `stopping` after the deadline of a stop, and for the finalizers of activations that were cut off. */
+/** The time for `stopping` after a deadline of the stop, and for the finalizers of activations that were cut off. */
 const lastMillis = 1_000
 
 const within = (millis: number, wait: Effect.Effect<void>): Effect.Effect<void> =>
@@ -22,27 +25,41 @@ const within = (millis: number, wait: Effect.Effect<void>): Effect.Effect<void> 
 
 const activationsOf = ({ tenures }: Host) => [...tenures].flatMap(({ activations }) => activations)
 
-/** Without a successor, it goes on until no actor is awake. */
-export const rest = (host: Host, hasSuccessor: boolean, millis: number): Effect.Effect<void> => {
-  const { site } = host
-  const round = (left: number): Effect.Effect<void> =>
-    Effect.suspend(() => {
-      const activations = activationsOf(host)
-      let awake = activations.length
-      if (left === 0 || awake + site.heldCount === 0) return Effect.void
-      const onRetired = (): void => {
-        if (--awake === 0) site.changed()
-      }
-      for (const activation of activations) site.enqueue(() => activation.retire(onRetired))
-      return Effect.andThen(site.until(() => awake + site.heldCount === 0), round(left - 1))
-    })
-  return Effect.suspend(() => {
-    site.phase = "resting"
-    return within(millis, round(hasSuccessor ? 1 : maxRounds))
+/** Waits until no actor has work, or until `drainMillis` have passed. */
+const drain = (host: Host, waited = 0): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    const isQuiet = host.site.heldCount === 0 && !activationsOf(host).some(({ isWorking }) => isWorking)
+    if (isQuiet || waited >= drainMillis) return Effect.void
+    const pause = Math.min(100, waited + 1)
+    return Effect.andThen(Standstill.unlessStill<void>(sleep(pause), pause, undefined), drain(host, waited + pause))
   })
-}
 
-/** Waits until the node has no activation, no waiting message and no lease. */
+/** Lets the chosen activations sleep, in some rounds. */
+const retire = (host: Host, rounds: number, isChosen: (one: Activation) => boolean): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    const { site } = host
+    const activations = activationsOf(host).filter(isChosen)
+    let awake = activations.length
+    if (rounds === 0 || awake + site.heldCount === 0) return Effect.void
+    const onRetired = (): void => {
+      if (--awake === 0) site.changed()
+    }
+    for (const activation of activations) site.enqueue(() => activation.retire(onRetired))
+    return Effect.andThen(site.until(() => awake + site.heldCount === 0), retire(host, rounds - 1, isChosen))
+  })
+
+const isSingleton = ({ kind }: Activation): boolean => kind.declared.isSingleton
+
+/** With a successor, the singletons come last, because they do not start again here. The last node finishes its work first. */
+export const rest = (host: Host, hasSuccessor: boolean, millis: number): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    host.site.phase = "resting"
+    if (!hasSuccessor) return within(millis, Effect.andThen(drain(host), retire(host, maxRounds, () => true)))
+    const others = within(millis, retire(host, 1, (one) => !isSingleton(one)))
+    return Effect.andThen(others, within(millis, retire(host, 1, isSingleton)))
+  })
+
+/** Waits until the node has no activation, no waiting message, no answer to pass on and no lease. */
 export const handOver = (host: Host): Effect.Effect<void> => {
   const { site, tenures } = host
   const isEmpty = () => tenures.size === 0 && site.heldCount === 0
@@ -53,7 +70,7 @@ export const handOver = (host: Host): Effect.Effect<void> => {
   return Effect.flatMap(leave, () => {
     if (!host.isReleased) site.placement.refresh()
     // the node's own program may have sent more meanwhile
-    return site.until(() => isEmpty() && host.isReleased)
+    return site.until(() => isEmpty() && host.isReleased && site.relayed.size === 0)
   })
 }
 

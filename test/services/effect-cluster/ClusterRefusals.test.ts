@@ -1,6 +1,7 @@
 import { Sharding } from "effect/cluster/Sharding"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Scope from "effect/Scope"
 import { it } from "synod/testing"
 import { withRemoteCalls } from "../../../src/services/effect-cluster/internal/departure.js"
 
@@ -12,7 +13,8 @@ it.sim(
     const storage = withRemoteCalls(silent as never, new Set())
     const read = yield* Effect.forkChild(storage.unprocessedMessages([]))
     yield* Effect.yieldNow
-    yield* Effect.exit(storage.registerReplyHandler({ _tag: "IncomingRequest", envelope: {} } as never))
+    const call = { _tag: "IncomingRequest", envelope: {}, callerScope: Scope.makeUnsafe() }
+    yield* Effect.exit(storage.registerReplyHandler(call as never))
     yield* Fiber.join(read)
   }).pipe(Effect.provideService(Sharding, { isShutdown: Effect.succeed(true) } as never))
 )

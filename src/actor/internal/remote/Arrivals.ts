@@ -169,7 +169,7 @@ export class Arrivals {
     if (this.link.host.isThreadLink) this.flush()
   }
 
-  /** Adds the waiting messages to their mailboxes. When the actor of a thread has ended, nothing may overtake them. */
+  /** Adds the waiting messages to their mailboxes. When their sender has ended or moved, nothing may overtake them. */
   flush(): void {
     for (const backlog of this.backlogs.values()) backlog.flush()
   }

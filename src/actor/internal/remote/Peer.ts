@@ -378,6 +378,11 @@ export class Peer implements Link, RemoteNode {
         return this.host.detector.receive(this.node, frame.message)
       case "Handover":
         return this.host.system.virtual?.receive(this.node, frame.message)
+      case "Sync":
+        this.arrivals.flush()
+        return this.send({ _tag: "Synced", number: frame.number })
+      case "Synced":
+        return this.host.system.virtual?.onSynced(this.node, frame.number)
     }
   }
 

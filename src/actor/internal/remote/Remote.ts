@@ -134,6 +134,10 @@ export class Remote implements PeerHost, RemoteNodes {
     return this.peers.get(node) ?? (this.isClosed ? undefined : this.add(node))
   }
 
+  nodes(): Iterable<NodeId> {
+    return this.peers.keys()
+  }
+
   hasSession(node: NodeId): boolean {
     return this.peers.get(node)?.isOpen === true
   }

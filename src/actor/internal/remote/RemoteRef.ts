@@ -48,6 +48,8 @@ export interface RemoteNode {
 export interface RemoteNodes {
   /** Returns the connection that leads to a node. For a thread and from a thread, it ends at another node. */
   peer(node: NodeId): RemoteNode | undefined
+  /** Returns the nodes with which this one is in contact. A thread knows none. */
+  nodes?(): Iterable<NodeId>
 }
 
 export interface RemoteSystem extends System {

@@ -115,7 +115,10 @@ const Frame = Schema.Union([
   Schema.TaggedStruct("Probe", { lane: Id, position: Id }),
   Schema.TaggedStruct("Credit", { lane: Id, settled: Id, window: Id }),
   Schema.TaggedStruct("Traced", { as: Id, trace: Trace, frame: Payload }),
-  Schema.TaggedStruct("Handover", { message: Handover })
+  Schema.TaggedStruct("Handover", { message: Handover }),
+  // see `src/virtual/internal/Barrier.ts`
+  Schema.TaggedStruct("Sync", { number: Id }),
+  Schema.TaggedStruct("Synced", { number: Id })
 ])
 export type Frame = typeof Frame.Type
 export type Of<Tag extends (Frame | Payload)["_tag"]> = Extract<Frame | Payload, { readonly _tag: Tag }>

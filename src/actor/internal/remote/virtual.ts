@@ -22,4 +22,5 @@ export interface VirtualActors {
   /** Returns the activation for a message of another node, and creates it if need be. */
   receiverAt(from: NodeId, location: Location): Cell | Obstacle
   receive(from: NodeId, message: Handover): void
+  onSynced(from: NodeId, number: number): void
 }
