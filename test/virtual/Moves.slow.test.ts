@@ -248,3 +248,45 @@ story("a singleton does not pause for a slow id of its stopping node", function*
   yield* Effect.sleep(1_000)
   expect(events[1][1] - events[0][1]).toBeLessThan(2_000)
 })
+
+for (const [first, second, last] of ["abc", "cab", "bca"]) {
+  story(
+    `${last} serves after the stop of its majority, saves all at its own, and the next start is quick`,
+    function*() {
+      const saved = new Map<string, number>()
+      const Counter = VirtualActor.make("Counter", {
+        messages: [Go, Where],
+        initial: ({ id }) => saved.get(id) ?? 0,
+        stopping: (count, _, { id }) => Effect.delay(Effect.sync(() => void saved.set(id, count)), 500)
+      }).on({ Go: (count) => count + 1, Where: (count) => Actor.reply("", count) })
+      const { nodes } = yield* clusterOf([Counter], ["a", "b", "c"], 8)
+      const all = idsUpTo(16)
+      const send = Effect.replicateEffect(
+        Effect.delay(Effect.forEach(all, (id) => tell(Counter, id, new Go())), 200),
+        100
+      )
+      const sender = yield* Effect.forkScoped(nodes[last].run(send))
+      for (const name of [first, second]) yield* Effect.delay(nodes[name].stop, "3 seconds")
+      yield* Fiber.join(sender)
+      yield* nodes[last].stop
+      expect(all.map((id) => saved.get(id))).toEqual(all.map(() => 100))
+
+      yield* Effect.forEach(Object.values(nodes), (node) => node.restart(), { concurrency: 3 })
+      yield* nodes.a.run(Effect.forEach(all, (id) => ask(Counter, id, new Where(), 8_000), { concurrency: 16 }))
+    }
+  )
+}
+
+story("a host with a long lease keeps its ids while the returned majority cannot reach it", function*() {
+  const world = makeWorld()
+  const cluster = yield* TestCluster.make(world.layer({ partitions: 8 }), { nodes: ["a", "b", "c"] })
+  const { a, b, c } = cluster.nodes
+  yield* Effect.sleep("4 seconds")
+  yield* Effect.all([a.stop, b.stop])
+  yield* c.run(world.whereAll(ids))
+  yield* cluster.cut(c, [a, b])
+  yield* Effect.all([a.restart(), b.restart()], { concurrency: 2 })
+  expect(yield* a.run(world.where(ids[0], 60_000))).not.toBe("c")
+  yield* cluster.heal
+  expect(world.overlaps).toEqual([])
+})

@@ -5,10 +5,12 @@
  * In each round a host writes a new row that names its partitions, and deletes its earlier ones. The row lasts for
  * `duration` from the start of that round by the clock of its holder. It states `duration + grace`, and lasts that long
  * by the clock of each other host from when that has first read it. So a holder that is cut off has `grace` to end its work.
+ * A round can `stretch` both times, so that the holder outlasts an outage of the store that it has been warned of.
  *
  * Guarantee: if a host `covers` a partition in a round, `holders` names each other host whose lease on it is from an
  * earlier epoch and is still valid.
  * Model: clocks run at about the same rate. A round may take effect late, and need not read what a concurrent one writes.
+ * A holder with a stretched lease has ended when a later process of its node holds one.
  *
  * No key is written twice. So a late round cannot delete a row that is in use, and a row never changes.
  */
@@ -26,6 +28,7 @@ export interface Times {
 
 export interface Round {
   readonly beganAt: number
+  readonly stretch: number
   /** The key of the new row, unless the host has no partition. */
   readonly written: string | undefined
   readonly deleted: ReadonlyArray<string>
@@ -38,7 +41,9 @@ interface Row {
   readonly holder: string
   /** A hexadecimal digit for each four partitions. */
   readonly digits: string
-  readonly expiresAt: number
+  /** How long it would last without a stretch. */
+  readonly millis: number
+  expiresAt: number
 }
 
 /** Returns the name by which other hosts know the leases of this one. `nodeOf` reads it. */
@@ -51,6 +56,8 @@ export const holderOf = (id: string): string => {
 export class Leases {
   /** The end of this host's lease. */
   validUntil = -Infinity
+  /** The factor by which its times are longer than usual. */
+  stretch = 1
   private serial = 0
   /** The partitions of the last row that has reached the store, and of each that was sent since. */
   private covered: ReadonlySet<number> = new Set()
@@ -67,18 +74,22 @@ export class Leases {
     return this.own.size === 0
   }
 
-  begin(now: number, partitions: ReadonlySet<number>): Round {
+  begin(now: number, partitions: ReadonlySet<number>, stretch = 1): Round {
+    // the new row may replace a longer one, also if this round fails
+    this.validUntil = Math.min(this.validUntil, now + stretch * this.times.duration)
+    this.stretch = Math.min(this.stretch, stretch)
+
     const expired = [...this.rows].filter(([, row]) => this.isExpired(row)).map(([key]) => key)
     const deleted = [...this.own, ...expired]
     const millis = Math.ceil(this.times.duration + this.times.grace)
     const written = partitions.size === 0
       ? undefined
-      : `${prefix}${this.serial++}/${millis}/${digitsOf(partitions)}/${encodeURIComponent(this.holder)}`
+      : `${prefix}${this.serial++}/${stretch}x${millis}/${digitsOf(partitions)}/${encodeURIComponent(this.holder)}`
 
     // the next view shows the rows that failed rounds have left
     if (written !== undefined && this.own.size < 8) this.own.add(written)
     this.covered = this.covered.intersection(partitions)
-    return { beganAt: now, written, deleted, partitions, covered: this.covered }
+    return { beganAt: now, stretch, written, deleted, partitions, covered: this.covered }
   }
 
   /** Takes the view of the latest round. Returns the partitions that it `covers`: none, if the lease has had a gap. */
@@ -91,10 +102,12 @@ export class Leases {
       if (row?.holder === this.holder) this.own.add(key)
       else if (row !== undefined) this.rows.set(key, row)
     }
+    this.shortenFormer(now)
 
     const isSeamless = now < this.validUntil
     this.readAt = round.beganAt
-    this.validUntil = round.beganAt + this.times.duration
+    this.validUntil = round.beganAt + round.stretch * this.times.duration
+    this.stretch = round.stretch
     this.covered = round.partitions
     return isSeamless ? round.covered : new Set()
   }
@@ -110,6 +123,17 @@ export class Leases {
     return this.rows.values().some((row) => !this.isExpired(row) && now >= row.expiresAt)
   }
 
+  /** Lets the row of a node's earlier process end after the usual time. */
+  private shortenFormer(now: number): void {
+    const holders = [this.holder, ...this.rows.values().map(({ holder }) => holder)]
+    for (const row of this.rows.values()) {
+      const node = nodeOf(row.holder)
+      const isLater = (other: string) => nodeOf(other) === node && Number.parseInt(other) > Number.parseInt(row.holder)
+      if (node === "" || !holders.some(isLater)) continue
+      row.expiresAt = Math.min(row.expiresAt, now + row.millis)
+    }
+  }
+
   /** Only a round that began after the end of a row shows that it has no successor. */
   private isExpired({ expiresAt }: Row): boolean {
     return this.readAt >= expiresAt
@@ -117,8 +141,9 @@ export class Leases {
 
   private parse(key: string, now: number): Row | undefined {
     if (!key.startsWith(prefix)) return undefined
-    const [, , millis, digits = "", holder = ""] = key.split("/")
-    return { holder: decodeURIComponent(holder), digits, expiresAt: now + Number(millis) }
+    const [, , length = "", digits = "", holder = ""] = key.split("/")
+    const [stretch = 0, millis = 0] = length.split("x").map(Number)
+    return { holder: decodeURIComponent(holder), digits, millis, expiresAt: now + stretch * millis }
   }
 }
 

@@ -250,7 +250,9 @@ export class Activation implements GroupLifecycle, Sleeper {
   cutOff(): void {
     const { cell, stoppingFiber } = this
     if (cell.children !== undefined) fork(cell.inherited, abandon(cell.children))
-    if (stoppingFiber !== undefined) interrupt(stoppingFiber)
+    if (stoppingFiber === undefined || stoppingFiber.pollUnsafe() !== undefined) return
+    interrupt(stoppingFiber)
+    this.home.site.warn("cutoff", `\`stopping\` of ${cell.path}, and perhaps of others, was interrupted before its end`)
   }
 
   // ---- stopping
@@ -270,6 +272,7 @@ export class Activation implements GroupLifecycle, Sleeper {
       : home.phase === "lost" && given._tag !== "Failed"
       ? lost
       : given
+    if (reason._tag === "Failed") this.kind.crashes++
     this.phase = "stopping"
     cell.status = GATED
     if (cell.mailbox.length > 0) check(cell) // `stopping` may wait for one of their senders

@@ -280,10 +280,8 @@ export class Gate {
       }
     }
     if (count === 0) return
-    site.warn(
-      "dropped",
-      `waiting messages have become dead letters, first for ${all[0]![0].address.path}. ${this.cause}`
-    )
+    const { path } = all[0]![0].address
+    site.warn("dropped", `${count} messages for ${path} and other ids of its partition are dead letters. ${this.cause}`)
     site.changed()
   }
 

@@ -30,6 +30,10 @@ import { VirtualRef } from "./VirtualRef.js"
 const leaseShare = 0.88
 const stoppingShare = 0.08
 
+/** The factor of a lease before the store loses its majority, and how many `lostAfter` without that loss end the alarm. */
+const outageStretch = 16
+const alarmPeriods = 4
+
 const ticksPerLostAfter = 25
 const singletonRetryMillis = 1_000
 
@@ -66,6 +70,8 @@ export class Host implements Landlord, VirtualActors {
   private readers: Array<(view: View) => void> = []
   private leases: Leases | undefined = undefined
   private holder = ""
+  /** When the store was last about to lose its majority. Undefined if it has answered long after that. */
+  private lastVoteAt: number | undefined = undefined
   private isTickDue = false
   private isLeaseWatched = false
 
@@ -227,12 +233,14 @@ export class Host implements Landlord, VirtualActors {
     const { leases, readers, site } = this
     this.checkLease()
     const partitions = new Set(this.tenures.values().map(({ partition }) => partition))
-    const round = leases?.begin(site.system.now(), partitions)
+    const beganAt = site.system.now()
+    const round = leases?.begin(beganAt, partitions, this.lastVoteAt === undefined ? 1 : outageStretch)
     const known = readers.length
 
     const end = (view: View): void => {
       if (site.phase === "ended") return
       this.checkLease()
+      if (beganAt > (this.lastVoteAt ?? Infinity) + alarmPeriods * site.lostAfter) this.lastVoteAt = undefined
       const covered = round && leases!.end(site.system.now(), round, view.keys)
       this.follow(view.routes, covered)
       for (const read of readers.splice(0, known)) read(view)
@@ -280,7 +288,15 @@ export class Host implements Landlord, VirtualActors {
   // ---- the lease
 
   get cutoff(): number {
-    return (this.leases?.validUntil ?? Infinity) + stoppingShare * this.settings.lostAfter
+    const { leases, settings } = this
+    return leases === undefined ? Infinity : leases.validUntil + leases.stretch * stoppingShare * settings.lostAfter
+  }
+
+  onLastVote(): void {
+    const { leases, site, tenures } = this
+    if (leases === undefined || (site.phase === "leaving" && tenures.values().every(({ size }) => size === 0))) return
+    if (this.lastVoteAt === undefined) site.placement.refresh()
+    this.lastVoteAt = site.system.now()
   }
 
   checkLease(): void {
@@ -293,8 +309,8 @@ export class Host implements Landlord, VirtualActors {
     site.warn(
       "lease",
       `${site.system.node} has ended its ${count} activations, because it has not renewed its lease for ${
-        leaseShare * site.lostAfter
-      } ms. It has not reached the store, or its process was paused or busy. To allow longer gaps, raise lostAfter`
+        leases.stretch * leaseShare * site.lostAfter
+      } ms. The store has not answered or has no majority, or this process was paused or busy. To allow longer gaps, raise lostAfter`
     )
   }
 
@@ -302,7 +318,8 @@ export class Host implements Landlord, VirtualActors {
     const { leases, site } = this
     if (leases === undefined || this.isLeaseWatched || site.system.now() >= leases.validUntil) return
     this.isLeaseWatched = true
-    site.after(leases.validUntil - site.system.now(), () => {
+    // a later round may shorten a stretched lease
+    site.after(Math.min(leases.validUntil - site.system.now(), leaseShare * site.lostAfter), () => {
       this.isLeaseWatched = false
       this.checkLease()
       this.watchLease()

@@ -22,6 +22,7 @@ export class Kind {
   /** The cells of the activations, in one list for each tenure. */
   readonly lists = new Set<Children<Cell>>()
   count = 0
+  crashes = 0
   /** A singleton that has ended does not start by itself before this time. */
   restsUntil = -Infinity
   private isSweepDue = false
@@ -34,7 +35,7 @@ export class Kind {
   get census(): Census {
     let waiting = 0
     for (const cell of this.cells()) waiting += cell.mailbox.length - cell.notes
-    return { type: this.declared.name, active: this.count, waiting }
+    return { type: this.declared.name, active: this.count, waiting, crashes: this.crashes }
   }
 
   onActivated(): void {

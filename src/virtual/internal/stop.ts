@@ -1,12 +1,15 @@
 /**
- * The clean stop of the virtual actors of a node, in three steps.
+ * The clean stop of the virtual actors of a node, in four steps.
  *
  * 1. `rest`: all activations go to sleep while the node still serves. So `stopping` can use each service, also if the whole
  *    cluster stops. A message wakes its actor again.
  * 2. `handOver`: the placement takes the partitions away, and the remaining activations move.
- * 3. `end`: what is left is cut off.
+ * 3. `warnOfOutage`: if the store loses its majority with this node, the other hosts first take long leases. So a cluster whose
+ *    nodes stop one after the other serves until the last one does.
+ * 4. `end`: what is left is cut off.
  */
 import * as Effect from "effect/Effect"
+import * as Microtask from "../../fibers/Microtask.js"
 import * as ObservedLog from "../../fibers/ObservedLog.js"
 import { sleep } from "../../time/Durations.js"
 import * as Standstill from "../../time/Standstill.js"
@@ -72,6 +75,15 @@ export const handOver = (host: Host): Effect.Effect<void> => {
     // the node's own program may have sent more meanwhile
     return site.until(() => isEmpty() && host.isReleased && site.relayed.size === 0)
   })
+}
+
+/** Tells the other nodes repeatedly, for half of `lostAfter`. They also open the partitions of this one meanwhile. */
+export const warnOfOutage = ({ site }: Host): Effect.Effect<void> => {
+  const warn = Effect.sync(() => {
+    for (const node of site.system.remote?.nodes?.() ?? []) site.linkTo(node)?.send({ _tag: "LastVote" })
+  })
+  const warnings = Microtask.forever(Effect.andThen(warn, sleep(site.lostAfter / 10)))
+  return Effect.raceFirst(Effect.interruptible(warnings), Effect.interruptible(Standstill.deadline(site.lostAfter / 2)))
 }
 
 /** `isOrderly` lets `stopping` run. */

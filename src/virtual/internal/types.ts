@@ -69,4 +69,6 @@ export interface Census {
   readonly active: number
   /** The messages in their mailboxes. */
   readonly waiting: number
+  /** The activations that a crash or their `initial` has ended. */
+  readonly crashes: number
 }

@@ -42,7 +42,8 @@ const run = (seed: number) => {
       if (!host.working.has(partition)) host.working.set(partition, epoch)
 
       for (const other of hosts) {
-        const isWorking = other.working.get(partition) < epoch && now < other.leases.validUntil + times.grace
+        const end = other.leases.validUntil + other.leases.stretch * times.grace
+        const isWorking = other.working.get(partition) < epoch && now < end
         if (other === host || !isWorking) continue
         checks++
         expect([...host.leases.holders(partition)], `seed ${seed} at ${now}`).toContain(other.name)
@@ -51,7 +52,7 @@ const run = (seed: number) => {
   }
 
   const beginRound = (host) => {
-    const round = host.leases.begin(now, new Set(host.wanted))
+    const round = host.leases.begin(now, new Set(host.wanted), hasFaults && below(8) === 0 ? 3 : 1)
     const number = ++host.latest
     after(delay(), () => {
       if (hasFaults && below(15) === 0) return

@@ -383,6 +383,8 @@ export class Peer implements Link, RemoteNode {
         return this.send({ _tag: "Synced", number: frame.number })
       case "Synced":
         return this.host.system.virtual?.onSynced(this.node, frame.number)
+      case "LastVote":
+        return this.host.system.virtual?.onLastVote()
     }
   }
 

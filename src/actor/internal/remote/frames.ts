@@ -118,7 +118,9 @@ const Frame = Schema.Union([
   Schema.TaggedStruct("Handover", { message: Handover }),
   // see `src/virtual/internal/Barrier.ts`
   Schema.TaggedStruct("Sync", { number: Id }),
-  Schema.TaggedStruct("Synced", { number: Id })
+  Schema.TaggedStruct("Synced", { number: Id }),
+  // see `src/virtual/internal/stop.ts`
+  Schema.TaggedStruct("LastVote", {})
 ])
 export type Frame = typeof Frame.Type
 export type Of<Tag extends (Frame | Payload)["_tag"]> = Extract<Frame | Payload, { readonly _tag: Tag }>

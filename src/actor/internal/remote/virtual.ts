@@ -23,4 +23,6 @@ export interface VirtualActors {
   receiverAt(from: NodeId, location: Location): Cell | Obstacle
   receive(from: NodeId, message: Handover): void
   onSynced(from: NodeId, number: number): void
+  /** Called when a node stops without which the store has no majority. */
+  onLastVote(): void
 }

@@ -181,8 +181,8 @@ export const overviewLines = (
     ...section(
       "Virtual actors",
       virtualActorsOf(overview),
-      ["TYPE", "HOST", "ACTIVE", "MESSAGES"],
-      (one) => [word(one.type), word(one.node), one.active, one.waiting]
+      ["TYPE", "HOST", "ACTIVE", "MESSAGES", "CRASHES"],
+      (one) => [word(one.type), word(one.node), one.active, one.waiting, one.crashes]
     ),
     ...troubleLines(overview),
     ...transactionLines(overview),

@@ -123,7 +123,7 @@ export const HostReport = Struct({
   /** Its cron tasks and other singletons that do not run, because their owner lacks them. */
   unserved: Schema.optional(List(Text)),
   /** Its virtual actors by type, with the messages in their mailboxes. */
-  virtual: Schema.optional(List(Struct({ type: Text, active: Num, waiting: Num })))
+  virtual: Schema.optional(List(Struct({ type: Text, active: Num, waiting: Num, crashes: Num })))
 })
 export type HostReport = typeof HostReport.Type
 

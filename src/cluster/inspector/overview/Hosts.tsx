@@ -67,7 +67,8 @@ export const VirtualActors = (overview: Overview) => {
           ["Type", ({ type }) => <span class="id">{visible(type)}</span>],
           ["Host", ({ node }) => node],
           ["Active", ({ active }) => number(active), "number"],
-          ["Messages", ({ waiting }) => number(waiting), "number"]
+          ["Messages", ({ waiting }) => number(waiting), "number"],
+          ["Crashes", ({ crashes }) => number(crashes), "number"]
         ]}
       />
     </Card>

@@ -56,6 +56,7 @@ import { Releases } from "./schemas/Releases.js"
 import { UnknownMessages } from "./schemas/UnknownMessages.js"
 import { equalLimitsOf, limitedBy, type Settings } from "./settings.js"
 import { attach } from "./stores/ownNode.js"
+import { hasMajority } from "./stores/replicas.js"
 import { ActorStore } from "./stores/types.js"
 import { gaugesOf } from "./transactions/reports.js"
 
@@ -365,7 +366,12 @@ class Parts implements Node, Listener {
         // this fiber may have been interrupted, so the race needs one of its own
         const race = tasks.run(Effect.andThen(Effect.race(Effect.asVoid(orderly), deadline), shutdown.report))
         yield* Microtask.awaitFiber(race!)
-        if (tenant !== undefined && !tasks.isStopped) yield* Microtask.awaitFiber(tasks.run(tenant.end(true))!)
+        if (tenant !== undefined && !tasks.isStopped) {
+          const serving = membership.others.filter(({ isServing }) => isServing)
+          const isLastVote = membership.others.length > 0 && !hasMajority(this.env.store, serving)
+          const ending = Effect.andThen(isLastVote ? tenant.warnOfOutage : Effect.void, tenant.end(true))
+          yield* Microtask.awaitFiber(tasks.run(ending)!)
+        }
       }
       yield* this.end(detail)
     })
