@@ -10,7 +10,7 @@
  * Guarantee: if a host `covers` a partition in a round, `holders` names each other host whose lease on it is from an
  * earlier epoch and is still valid.
  * Model: clocks run at about the same rate. A round may take effect late, and need not read what a concurrent one writes.
- * A holder with a stretched lease has ended when a later process of its node holds one.
+ * A stretch does not count for the next process of the same node, which deletes that row after the usual time.
  *
  * No key is written twice. So a late round cannot delete a row that is in use, and a row never changes.
  */
@@ -41,9 +41,7 @@ interface Row {
   readonly holder: string
   /** A hexadecimal digit for each four partitions. */
   readonly digits: string
-  /** How long it would last without a stretch. */
-  readonly millis: number
-  expiresAt: number
+  readonly expiresAt: number
 }
 
 /** Returns the name by which other hosts know the leases of this one. `nodeOf` reads it. */
@@ -102,7 +100,6 @@ export class Leases {
       if (row?.holder === this.holder) this.own.add(key)
       else if (row !== undefined) this.rows.set(key, row)
     }
-    this.shortenFormer(now)
 
     const isSeamless = now < this.validUntil
     this.readAt = round.beganAt
@@ -123,17 +120,6 @@ export class Leases {
     return this.rows.values().some((row) => !this.isExpired(row) && now >= row.expiresAt)
   }
 
-  /** Lets the row of a node's earlier process end after the usual time. */
-  private shortenFormer(now: number): void {
-    const holders = [this.holder, ...this.rows.values().map(({ holder }) => holder)]
-    for (const row of this.rows.values()) {
-      const node = nodeOf(row.holder)
-      const isLater = (other: string) => nodeOf(other) === node && Number.parseInt(other) > Number.parseInt(row.holder)
-      if (node === "" || !holders.some(isLater)) continue
-      row.expiresAt = Math.min(row.expiresAt, now + row.millis)
-    }
-  }
-
   /** Only a round that began after the end of a row shows that it has no successor. */
   private isExpired({ expiresAt }: Row): boolean {
     return this.readAt >= expiresAt
@@ -141,9 +127,11 @@ export class Leases {
 
   private parse(key: string, now: number): Row | undefined {
     if (!key.startsWith(prefix)) return undefined
-    const [, , length = "", digits = "", holder = ""] = key.split("/")
+    const [, , length = "", digits = "", name = ""] = key.split("/")
     const [stretch = 0, millis = 0] = length.split("x").map(Number)
-    return { holder: decodeURIComponent(holder), digits, millis, expiresAt: now + stretch * millis }
+    const holder = decodeURIComponent(name)
+    const isOwnNode = nodeOf(holder) !== "" && nodeOf(holder) === nodeOf(this.holder)
+    return { holder, digits, expiresAt: now + (isOwnNode ? 1 : stretch) * millis }
   }
 }
 

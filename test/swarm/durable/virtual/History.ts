@@ -194,6 +194,14 @@ export class History {
     const highest = this.heard.get(`${sender} ${actor}`) ?? -1
     if (serial < highest) violation("the messages of a sender keep their order", `${text} after ${highest}`)
     else this.heard.set(`${sender} ${actor}`, serial)
+
+    // without a fault, all activations of an id are one sender
+    const route = `${sender.split(" #")[0]} to ${actor}`
+    const latest = this.messages[this.heard.get(route) ?? serial]!
+    if (serial >= latest.serial) this.heard.set(route, serial)
+    else if (!this.hasFaults(message.sentAt, this.stage.now())) {
+      violation("the messages of a sender keep their order", `${text} after ${textOf(latest)}`)
+    }
   }
 
   deny(message: Message): void {

@@ -20,7 +20,7 @@ export class ActorStoreError extends Data.TaggedError("ActorStoreError")<{
   readonly detail: string
 }> {
   override get message(): string {
-    return `the store of the durable actors has failed: ${this.detail}`
+    return `the store of the actors has failed: ${this.detail}`
   }
 }
 
