@@ -1280,6 +1280,14 @@ export const bugs = [
     law: "the messages of a sender keep their order"
   },
   {
+    name: "moved-sender-overtakes-itself",
+    file: "src/virtual/internal/Barrier.ts",
+    at: "«this.next.set(key, run)»",
+    bug: "run()",
+    scenario: "virtual",
+    law: "the messages of a sender keep their order"
+  },
+  {
     name: "move-does-not-wait-for-senders",
     file: "src/virtual/internal/Tenure.ts",
     at: "this.site.onWait()\n    «this.askSenders()»",

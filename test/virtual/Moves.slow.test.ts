@@ -290,3 +290,23 @@ story("a host with a long lease keeps its ids while the returned majority cannot
   yield* cluster.heal
   expect(world.overlaps).toEqual([])
 })
+
+for (const gap of [0, 30, 150]) {
+  story(`nodes that stop ${gap} ms apart handle all that \`stopping\` sends`, function*() {
+    let [handled, reported] = [0, 0]
+    const Total = VirtualActor.make("Total", { messages: [Note], initial: () => 0 }).on({
+      Note: (_, { number }) => reported += number
+    })
+    const Device = VirtualActor.make("Device", {
+      messages: [Go],
+      initial: () => 0,
+      stopping: (count, _, { id }) => Effect.delay(tell(Total, id, note(count)), 40)
+    }).on({ Go: (count) => (handled++, count + 1) })
+    const { nodes } = yield* clusterOf([Device, Total], ["a", "b", "c"], 8)
+    const send = Effect.delay(Effect.forEach(idsUpTo(16), (id) => tell(Device, id, new Go())), 10)
+    const live = (node, i) => Effect.andThen(node.run(Effect.replicateEffect(send, 10 + i * gap / 10)), node.stop)
+    yield* Effect.forEach(Object.values(nodes), live, { concurrency: 3 })
+    const sent = 16 * (30 + 3 * gap / 10)
+    expect({ handled, reported }).toEqual({ handled: sent, reported: sent })
+  })
+}

@@ -42,6 +42,7 @@ interface Row {
   /** A hexadecimal digit for each four partitions. */
   readonly digits: string
   readonly expiresAt: number
+  readonly isLeaver: boolean
 }
 
 /** Returns the name by which other hosts know the leases of this one. `nodeOf` reads it. */
@@ -56,6 +57,8 @@ export class Leases {
   validUntil = -Infinity
   /** The factor by which its times are longer than usual. */
   stretch = 1
+  /** Whether its rows say that it wants to leave. */
+  isLeaver = false
   private serial = 0
   /** The partitions of the last row that has reached the store, and of each that was sent since. */
   private covered: ReadonlySet<number> = new Set()
@@ -79,10 +82,10 @@ export class Leases {
 
     const expired = [...this.rows].filter(([, row]) => this.isExpired(row)).map(([key]) => key)
     const deleted = [...this.own, ...expired]
-    const millis = Math.ceil(this.times.duration + this.times.grace)
+    const terms = [stretch, Math.ceil(this.times.duration + this.times.grace), Number(this.isLeaver)].join("-")
     const written = partitions.size === 0
       ? undefined
-      : `${prefix}${this.serial++}/${stretch}x${millis}/${digitsOf(partitions)}/${encodeURIComponent(this.holder)}`
+      : `${prefix}${this.serial++}/${terms}/${digitsOf(partitions)}/${encodeURIComponent(this.holder)}`
 
     // the next view shows the rows that failed rounds have left
     if (written !== undefined && this.own.size < 8) this.own.add(written)
@@ -115,6 +118,12 @@ export class Leases {
     return new Set(valid.map(({ holder }) => holder))
   }
 
+  /** Returns whether the last view had other leavers, and whether one of them has precedence over this host. */
+  otherLeavers(): "none" | "later" | "earlier" {
+    const leavers = [...this.rows.values()].filter((row) => row.isLeaver && !this.isExpired(row))
+    return leavers.length === 0 ? "none" : leavers.some(({ holder }) => holder < this.holder) ? "earlier" : "later"
+  }
+
   /** Whether a round that begins now would show that a lease has ended, unless it was renewed. */
   isExpiryDue(now: number): boolean {
     return this.rows.values().some((row) => !this.isExpired(row) && now >= row.expiresAt)
@@ -127,11 +136,11 @@ export class Leases {
 
   private parse(key: string, now: number): Row | undefined {
     if (!key.startsWith(prefix)) return undefined
-    const [, , length = "", digits = "", name = ""] = key.split("/")
-    const [stretch = 0, millis = 0] = length.split("x").map(Number)
+    const [, , terms = "", digits = "", name = ""] = key.split("/")
+    const [stretch = 0, millis = 0, leaver] = terms.split("-").map(Number)
     const holder = decodeURIComponent(name)
     const isOwnNode = nodeOf(holder) !== "" && nodeOf(holder) === nodeOf(this.holder)
-    return { holder, digits, expiresAt: now + (isOwnNode ? 1 : stretch) * millis }
+    return { holder, digits, expiresAt: now + (isOwnNode ? 1 : stretch) * millis, isLeaver: leaver === 1 }
   }
 }
 

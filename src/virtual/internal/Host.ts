@@ -59,6 +59,7 @@ export class Host implements Landlord, VirtualActors {
   readonly site: Site
   readonly tenures = new Set<Tenure>()
   readonly gates: ReadonlyArray<Gate>
+  leases: Leases | undefined = undefined
   private readonly barrier: Barrier
   /** By the prefix of their paths. */
   private readonly kinds: ReadonlyMap<string, Kind>
@@ -68,7 +69,6 @@ export class Host implements Landlord, VirtualActors {
   /** By partition, the nodes that have asked what remains, with their epochs. */
   private readonly successors = new Map<number, Map<NodeId, number>>()
   private readers: Array<(view: View) => void> = []
-  private leases: Leases | undefined = undefined
   private holder = ""
   /** When the store was last about to lose its majority. Undefined if it has answered long after that. */
   private lastVoteAt: number | undefined = undefined

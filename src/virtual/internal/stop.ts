@@ -2,7 +2,8 @@
  * The clean stop of the virtual actors of a node, in four steps.
  *
  * 1. `rest`: all activations go to sleep while the node still serves. So `stopping` can use each service, also if the whole
- *    cluster stops. A message wakes its actor again.
+ *    cluster stops. A message wakes its actor again. The node then waits for its turn, because hosts that leave together
+ *    could not take each other's last messages.
  * 2. `handOver`: the placement takes the partitions away, and the remaining activations move.
  * 3. `warnOfOutage`: if the store loses its majority with this node, the other hosts first take long leases. So a cluster whose
  *    nodes stop one after the other serves until the last one does.
@@ -11,6 +12,7 @@
 import * as Effect from "effect/Effect"
 import * as Microtask from "../../fibers/Microtask.js"
 import * as ObservedLog from "../../fibers/ObservedLog.js"
+import type { Leases } from "../../protocols/placement/Leases.js"
 import { sleep } from "../../time/Durations.js"
 import * as Standstill from "../../time/Standstill.js"
 import type { Activation } from "./Activation.js"
@@ -26,6 +28,8 @@ const lastMillis = 1_000
 const within = (millis: number, wait: Effect.Effect<void>): Effect.Effect<void> =>
   Effect.raceFirst(Effect.interruptible(wait), Effect.interruptible(Standstill.lastDeadline(millis)))
 
+const pause = (millis: number) => Standstill.unlessStill<void>(sleep(millis), millis, undefined)
+
 const activationsOf = ({ tenures }: Host) => [...tenures].flatMap(({ activations }) => activations)
 
 /** Waits until no actor has work, or until `drainMillis` have passed. */
@@ -33,8 +37,8 @@ const drain = (host: Host, waited = 0): Effect.Effect<void> =>
   Effect.suspend(() => {
     const isQuiet = host.site.heldCount === 0 && !activationsOf(host).some(({ isWorking }) => isWorking)
     if (isQuiet || waited >= drainMillis) return Effect.void
-    const pause = Math.min(100, waited + 1)
-    return Effect.andThen(Standstill.unlessStill<void>(sleep(pause), pause, undefined), drain(host, waited + pause))
+    const millis = Math.min(100, waited + 1)
+    return Effect.andThen(pause(millis), drain(host, waited + millis))
   })
 
 /** Lets the chosen activations sleep, in some rounds. */
@@ -53,13 +57,29 @@ const retire = (host: Host, rounds: number, isChosen: (one: Activation) => boole
 
 const isSingleton = ({ kind }: Activation): boolean => kind.declared.isSingleton
 
+/** Lets one host leave at a time, by the mutual exclusion with one bit of Burns and Lamport. Its lease holds that bit. */
+const awaitTurn = (host: Host, leases: Leases): Effect.Effect<void> =>
+  Effect.gen(function*() {
+    const nextView = Microtask.callback<void>((resume) => host.readEpoch(0, () => resume(Effect.void)))
+    while (!leases.isLeaver || leases.otherLeavers() !== "none") {
+      if (leases.otherLeavers() !== "none") yield* pause(host.site.lostAfter / 50)
+      const wasLeaver = leases.isLeaver
+      leases.isLeaver = leases.otherLeavers() !== "earlier"
+      // a round need not read what a concurrent one writes
+      if (leases.isLeaver && !wasLeaver) yield* nextView
+      yield* nextView
+    }
+  })
+
 /** With a successor, the singletons come last, because they do not start again here. The last node finishes its work first. */
 export const rest = (host: Host, hasSuccessor: boolean, millis: number): Effect.Effect<void> =>
-  Effect.suspend(() => {
-    host.site.phase = "resting"
-    if (!hasSuccessor) return within(millis, Effect.andThen(drain(host), retire(host, maxRounds, () => true)))
-    const others = within(millis, retire(host, 1, (one) => !isSingleton(one)))
-    return Effect.andThen(others, within(millis, retire(host, 1, isSingleton)))
+  Effect.gen(function*() {
+    const { leases, site } = host
+    site.phase = "resting"
+    if (!hasSuccessor) return yield* within(millis, Effect.andThen(drain(host), retire(host, maxRounds, () => true)))
+    yield* within(millis, retire(host, 1, (one) => !isSingleton(one)))
+    if (leases !== undefined) yield* within(2 * site.lostAfter, awaitTurn(host, leases))
+    yield* within(millis, retire(host, 1, isSingleton))
   })
 
 /** Waits until the node has no activation, no waiting message, no answer to pass on and no lease. */

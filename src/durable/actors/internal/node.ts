@@ -349,10 +349,12 @@ class Parts implements Node, Listener {
   stop(isHost: boolean, detail = "the node has stopped"): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       const { caller, env: { driver, membership, settings, shutdown, tasks, tenant }, hosting } = this
-      if (tenant !== undefined && this.refusedWith === undefined && !tasks.isStopped) {
-        const hasSuccessor = membership.others.some(({ isServing }) => isServing)
-        const millis = hasSuccessor ? Math.min(settings.handoverTimeout, stopMillis) : settings.clusterStopTimeout
-        yield* Microtask.awaitFiber(tasks.run(tenant.rest(hasSuccessor, millis))!)
+      // the successors may all leave while this node waits for its turn
+      for (const withSuccessor of [true, false]) {
+        if (tenant === undefined || this.refusedWith !== undefined || tasks.isStopped) break
+        if (membership.others.some(({ isServing }) => isServing) !== withSuccessor) continue
+        const millis = withSuccessor ? Math.min(settings.handoverTimeout, stopMillis) : settings.clusterStopTimeout
+        yield* Microtask.awaitFiber(tasks.run(tenant.rest(withSuccessor, millis))!)
       }
       if (shutdown.unclaimed.all.size > 0 && !tasks.isStopped) {
         yield* Microtask.awaitFiber(tasks.run(shutdown.unclaimed.empty)!)
