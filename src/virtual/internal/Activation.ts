@@ -21,6 +21,7 @@ import { Ask, Note, Tick } from "../../actor/internal/Envelope.js"
 import { type AnyFiber, ended, fork, interrupt } from "../../actor/internal/fiber.js"
 import { lifted } from "../../actor/internal/generators.js"
 import { abandon, endBeforeRestart, finish, stopAll } from "../../actor/internal/Lifecycle.js"
+import { afterBegin } from "../../actor/internal/MailboxSlowPath.js"
 import { SelfImpl } from "../../actor/internal/SelfImpl.js"
 import { check } from "../../actor/internal/stalls.js"
 import { BUSY, GATED, IDLE, READY } from "../../actor/internal/Status.js"
@@ -240,7 +241,7 @@ export class Activation implements GroupLifecycle, Sleeper {
   /** Ends it at once, because its tenure is lost. Until the cutoff, `stopping` may still run. */
   abort(): void {
     const { cell, phase } = this
-    if (phase === "waiting") return finish(cell, lost)
+    if (phase === "waiting") return this.finish(lost)
     if (phase !== "starting" && phase !== "running") return
     if (cell.status === BUSY && cell.alive && cell.fiber !== undefined) interrupt(cell.fiber)
     cell.leave()
@@ -337,7 +338,7 @@ export class Activation implements GroupLifecycle, Sleeper {
     } else {
       // what a stashed message waits for will arrive at the next activation
       if (goesOn) { for (const entry of extras?.stash.splice(0) ?? []) this.passOn(entry) }
-      finish(cell, reason)
+      this.finish(reason)
     }
     onRetired?.()
   }
@@ -347,16 +348,24 @@ export class Activation implements GroupLifecycle, Sleeper {
       if (!entry.isWanted()) return
       entry.stashed = false
       entry.place = undefined
+      const { resume } = entry
+      entry.resume = (exit) => resume(afterBegin(exit))
       this.home.site.relay(entry)
     }
     this.home.refOf(this.cell.path).passOn(entry)
   }
 
-  gone(cell: Cell): void {
-    const { onLateTell, onRetired } = this
+  private finish(reason: Reason): void {
+    const { cell, onLateTell } = this
+    finish(cell, reason)
+    // what other nodes had sent is a dead letter by now: it would follow the later messages of its senders
+    if (onLateTell !== undefined) Object.assign(cell, { tell: onLateTell })
+  }
+
+  gone(): void {
+    const { onRetired } = this
     this.phase = "ended"
     this.onRetired = undefined
-    if (onLateTell !== undefined) Object.assign(cell, { tell: onLateTell })
     this.home.onEnded(this)
     onRetired?.()
   }

@@ -33,6 +33,8 @@ export class Site {
   heldCount = 0
   /** The steps of a stop are in `stop.ts`. */
   phase: "running" | "resting" | "leaving" | "ended" = "running"
+  /** Set while the last host stops. The messages of other nodes then wait there for the next host. */
+  isLast = false
   /** Called when some part has begun to wait, and needs ticks. */
   onWait = (): void => {}
   onChange = (): void => {}

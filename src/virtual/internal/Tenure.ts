@@ -227,6 +227,7 @@ export class Tenure implements Home, Local {
   // ---- senders
 
   onOpen(from: NodeId): void {
+    if (this.site.isLast && from !== this.site.system.node) return
     if (this.phase === "pending" || this.phase === "open") this.senders.add(from)
     if (this.phase !== "pending") this.send(from, this.phase === "open" ? "Opened" : "Close")
   }
@@ -243,6 +244,14 @@ export class Tenure implements Home, Local {
 
   forgetAbsentSenders(): void {
     for (const node of this.senders) if (!this.site.reaches(node)) this.onClosed(node)
+  }
+
+  /** Asks the other nodes to send no more. Returns whether one has yet to confirm that. */
+  dismissOthers(): boolean {
+    this.forgetAbsentSenders()
+    const others = [...this.senders].filter((node) => node !== this.site.system.node)
+    for (const node of others) this.send(node, "Close")
+    return others.length > 0
   }
 
   /** Begins the handover, because the partition has a later epoch. */

@@ -32,10 +32,11 @@ const pause = (millis: number) => Standstill.unlessStill<void>(sleep(millis), mi
 
 const activationsOf = ({ tenures }: Host) => [...tenures].flatMap(({ activations }) => activations)
 
-/** Waits until no actor has work, or until `drainMillis` have passed. */
+/** Waits until no other node sends and no actor has work, or until `drainMillis` have passed. */
 const drain = (host: Host, waited = 0): Effect.Effect<void> =>
   Effect.suspend(() => {
-    const isQuiet = host.site.heldCount === 0 && !activationsOf(host).some(({ isWorking }) => isWorking)
+    const hasSenders = [...host.tenures].filter((tenure) => tenure.dismissOthers()).length > 0
+    const isQuiet = !hasSenders && host.site.heldCount === 0 && !activationsOf(host).some(({ isWorking }) => isWorking)
     if (isQuiet || waited >= drainMillis) return Effect.void
     const millis = Math.min(100, waited + 1)
     return Effect.andThen(pause(millis), drain(host, waited + millis))
@@ -76,10 +77,13 @@ export const rest = (host: Host, hasSuccessor: boolean, millis: number): Effect.
   Effect.gen(function*() {
     const { leases, site } = host
     site.phase = "resting"
-    if (!hasSuccessor) return yield* within(millis, Effect.andThen(drain(host), retire(host, maxRounds, () => true)))
-    yield* within(millis, retire(host, 1, (one) => !isSingleton(one)))
-    if (leases !== undefined) yield* within(2 * site.lostAfter, awaitTurn(host, leases))
-    yield* within(millis, retire(host, 1, isSingleton))
+    if (hasSuccessor) yield* within(millis, retire(host, 1, (one) => !isSingleton(one)))
+    if (leases !== undefined && !leases.isLeaver && (hasSuccessor || leases.otherLeavers() !== "none")) {
+      yield* within(2 * site.lostAfter, awaitTurn(host, leases))
+    }
+    if (hasSuccessor) return yield* within(millis, retire(host, 1, isSingleton))
+    site.isLast = true
+    yield* within(millis, Effect.andThen(drain(host), retire(host, maxRounds, () => true)))
   })
 
 /** Waits until the node has no activation, no waiting message, no answer to pass on and no lease. */

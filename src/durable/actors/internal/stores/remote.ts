@@ -31,6 +31,9 @@ import { ActorStoreError, type ActorStoreService, type SnapshotLevel } from "./t
 const minPatienceMillis = 1_000
 const maxPatienceMillis = 8_000
 
+/** How often a round that waits looks whether its server has ended. A lease does not outlast its patience. */
+const lookMillis = 200
+
 /** The largest request or reply of a read, unless it has only one row. */
 const portionBytes = 1_048_576
 
@@ -51,6 +54,8 @@ class Caller {
   endpoint: Endpoint<Message> | undefined
   private readonly waiters = new Map<number, Waiter>()
   private readonly patience = new Map<Call["_tag"], number>()
+  /** The lifetime in the last reply of each server. */
+  private readonly lifetimes = new Map<NodeId, number>()
   /** The server that has answered last. It is a new object whenever another lifetime answers. */
   private latest: { readonly server: NodeId; readonly lifetime: number; isUpToDate: boolean } | undefined
 
@@ -63,6 +68,7 @@ class Caller {
   ) {}
 
   readonly receive = (server: NodeId, message: Message): void => {
+    if (message._tag === "Reply") this.lifetimes.set(server, message.lifetime)
     const waiter = this.waiters.get(message.id)
     if (message._tag !== "Reply" || waiter?.server !== server) return
     const { answer, lifetime } = message
@@ -95,7 +101,9 @@ class Caller {
       const call = callOf(server)
       const patience = millis ?? this.patience.get(call._tag) ?? minPatienceMillis
       const begun = this.now()
-      const answered = Effect.timeoutOrElse(this.request(server, call), {
+      const request = this.request(server, call)
+      const watched = call._tag === "Coordinate" ? Effect.raceFirst(request, this.endOf(server)) : request
+      const answered = Effect.timeoutOrElse(watched, {
         duration: patience,
         orElse: () => Effect.undefined
       })
@@ -130,6 +138,21 @@ class Caller {
     const skipped = servers.findIndex((_, i) => endpoint?.reachable(servers[(place + i) % servers.length]!) === true)
     this.place = (place + Math.max(0, skipped)) % servers.length
     return servers[this.place]!
+  }
+
+  /** Waits until a server that can be reached now no longer can, or has started again. */
+  private endOf(server: NodeId): Effect.Effect<Answer> {
+    const { endpoint, lifetimes } = this
+    const lifetime = lifetimes.get(server)
+    if (lifetime === undefined || endpoint?.reachable(server) !== true) return Effect.never
+    return Effect.gen({ self: this }, function*() {
+      yield* Durations.sleep(lookMillis)
+      while (endpoint.reachable(server) && lifetimes.get(server) === lifetime) {
+        endpoint.send(server, { _tag: "Request", id: this.id++, call: { _tag: "Describe", isFromReplica: true } })
+        yield* Durations.sleep(lookMillis)
+      }
+      return { _tag: "Failure", detail: "the connection has ended" }
+    })
   }
 
   private request(server: NodeId, call: Call): Effect.Effect<Answer> {
