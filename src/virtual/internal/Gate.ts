@@ -67,8 +67,8 @@ export class Gate {
   private heldCount = 0
   /** When the first message began to wait, or the last one left. */
   private movedAt = 0
-  /** Whether the present owner has ever opened it. */
-  private hasOpened = false
+  /** What the present owner has last done. One that has closed it may leave without being lost. */
+  private lastWord: "none" | "opened" | "closed" = "none"
 
   constructor(readonly site: Site, private readonly partition: number, private readonly partitions: number) {}
 
@@ -90,8 +90,8 @@ export class Gate {
   /** A new connection needs some time. */
   private get isOwnerLost(): boolean {
     const { owner, site } = this
-    if (owner === "" || site.reaches(owner)) return false
-    return this.hasOpened || (this.isHolding && site.system.now() - this.movedAt >= site.lostAfter)
+    if (owner === "" || this.lastWord === "closed" || site.reaches(owner)) return false
+    return this.lastWord === "opened" || (this.isHolding && site.system.now() - this.movedAt >= site.lostAfter)
   }
 
   /** Returns the passage if a message can use it now. */
@@ -181,19 +181,20 @@ export class Gate {
     if (route.epoch === this.route.epoch) return void this.openPassage()
     this.close()
     this.route = route
-    this.hasOpened = false
+    this.lastWord = "none"
     this.advance()
   }
 
   onOpened(epoch: number, tenure: Local | undefined): void {
     const types = tenure === undefined ? this.site.placement.typesOf(this.route.owner) : []
     if (epoch !== this.route.epoch || this.passage !== undefined || types === undefined) return
-    this.hasOpened = true
+    this.lastWord = "opened"
     this.passage = { node: this.owner, epoch, tenure, types, isOpen: false }
     this.flush(this.passage)
   }
 
   onClose(from: NodeId, epoch: number): void {
+    if (epoch === this.route.epoch) this.lastWord = "closed"
     if (this.passage?.epoch !== epoch) return this.site.send(from, { _tag: "Closed", partition: this.partition, epoch })
     this.close()
     this.site.placement.refresh()
