@@ -1,6 +1,6 @@
 /** What becomes of stashes, forwarded requests and sent messages when a virtual actor moves or its node stops. */
 import { Clock, Effect, Fiber, Schema } from "effect"
-import { Actor, ActorNode, ActorRef, ActorSystem, VirtualActor } from "synod"
+import { Actor, ActorNode, ActorRef, ActorSystem, Mailbox, VirtualActor } from "synod"
 import { TestCluster } from "synod/testing"
 import { expect } from "vitest"
 import { it } from "../simulated.js"
@@ -310,3 +310,22 @@ for (const gap of [0, 30, 150]) {
     expect({ handled, reported }).toEqual({ handled: sent, reported: sent })
   })
 }
+
+story("the only host restarts under the messages of a caller, and loses none that its actors pass on", function*() {
+  let arrived = 0
+  const Sink = VirtualActor.make("Sink", { messages: [Go], initial: () => 0 }).on({ Go: () => ++arrived })
+  const Relay = VirtualActor.make("Relay", { messages: [Go], initial: () => 0, mailbox: Mailbox.bounded(2) }).on({
+    Go: (state, go) => Effect.as(Effect.delay(tell(Sink, "", go), 20), state)
+  })
+  const layerOf = (name) => name === "a" ? ActorNode.layer([Relay, Sink]) : ActorNode.layerCaller([Relay, Sink])
+  const { nodes: { a, x } } = yield* TestCluster.make(layerOf, { nodes: ["a", "x"] })
+  yield* Effect.sleep("4 seconds")
+  const sender = yield* Effect.forkScoped(
+    x.run(Effect.replicateEffect(Effect.delay(tell(Relay, "", new Go()), 15), 400))
+  )
+  yield* Effect.delay(a.stop, 300)
+  yield* a.restart()
+  yield* Fiber.join(sender)
+  yield* Effect.sleep("10 seconds")
+  expect(arrived).toBe(400)
+})
