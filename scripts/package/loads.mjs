@@ -12,7 +12,7 @@ const unrelated = [
   /^cluster\/contract\/(?!actors\/(groups|taskTexts)\.ts)/,
   /^services\/(?!internal\/|consensus\/)/,
   /^services\/consensus\/(?!internal\/(replica|timelines)\/|(DiskState|Raft|ReplicaOptions|ReplicatedStateMachine|StateMachine)\.ts)/,
-  /^protocols\/(?!(actor-session|durable-actors|failure-detector|raft|replication|transactions|paxos|multi-paxos|pbft)\/)/
+  /^protocols\/(?!(actor-session|durable-actors|failure-detector|placement|raft|replication|transactions|paxos|multi-paxos|pbft)\/)/
 ]
 
 /** Returns the files of dist that Node.js loads for a module, their size, and the sources that are joined in them. */

@@ -48,9 +48,9 @@ describe("the strategy random", () => {
   // a digest of the hashes of the seeds 1 to 20, which change with the number of operations that Effect and Synod need
   const released = {
     chain: "dbbac8edca6eb0f8",
-    mirrors: "9e32a4b29a7fa802",
-    retries: "248553652a249c94",
-    backup: "7bda6b25963a61ff"
+    mirrors: "cfaaffb59d4eb380",
+    retries: "0cfcdade40972c27",
+    backup: "cfdfce2ac4ef1aff"
   }
 
   it.each(["chain", "mirrors", "retries", "backup"] as const)(
