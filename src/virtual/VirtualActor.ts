@@ -85,7 +85,13 @@ export interface ById {
   readonly isSingleton: false
 }
 
-interface Make<Own, Mark> {
+/**
+ * The signature of `make` and `singleton`.
+ *
+ * @since 0.10.0
+ * @category models
+ */
+export interface Make<Own, Mark> {
   <
     const Classes extends ReadonlyArray<AnyClass>,
     I,
