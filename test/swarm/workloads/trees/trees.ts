@@ -210,8 +210,10 @@ class Trial {
     const { draws, judge } = this
     const maySend = Effect.suspend(() => draws.chance(0.2) ? this.send(node.rank, 1) : Effect.void)
     return Effect.gen({ self: this }, function*() {
-      judge.onBegin(node)
-      yield* Effect.addFinalizer(() => Effect.map(Effect.andThen(this.pause(), maySend), () => judge.onEnd(node)))
+      yield* Effect.acquireRelease(
+        Effect.sync(() => judge.onBegin(node)),
+        () => Effect.map(Effect.andThen(this.pause(), maySend), () => judge.onEnd(node))
+      )
       yield* this.pause()
       // an actor that waits for its spawn could close a cycle of plain waits, which is the concern of law 39
       if (ancestors(node).every(({ kind }) => kind !== "actor")) yield* maySend
