@@ -232,7 +232,8 @@ export class GroupImpl implements GroupLifecycle {
 
       const nested = groups.get(child)
       if (nested !== undefined) return Effect.map(nested.resume(cause), () => !this.ended.has(child))
-      const onBegun = () => this.wake(child, "fine")
+      // a restart from above may meanwhile be waiting for the end of this instance
+      const onBegun = () => this.leaving.has(child) ? undefined : this.wake(child, "fine")
       return this.wait(child, () => child.status === CLOSED ? onBegun() : beginInstance(child, cause, onBegun))
     })
   }
