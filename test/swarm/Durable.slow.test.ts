@@ -27,7 +27,7 @@ describe("the durable profile of the swarm", () => {
     ["the usual mistakes", "mistakes", ofMistakes]
   ])("reaches each situation with %s", async (_, scenario, events) => {
     const missing = new Set(events)
-    for (let seed = 1; seed <= 60 && missing.size > 0; seed++) {
+    for (let seed = 1; seed <= 100 && missing.size > 0; seed++) {
       const [outcome] = await run(scenario, seed, seed)
       expect(outcome!.violations, `seed ${seed}`).toEqual([])
       for (const [event] of outcome!.rareEvents) missing.delete(event)

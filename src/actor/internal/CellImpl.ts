@@ -26,7 +26,7 @@ import * as Lifecycle from "./Lifecycle.js"
 import * as SlowPath from "./MailboxSlowPath.js"
 import { Ring } from "./Ring.js"
 import { runShort } from "./shortPath.js"
-import { BUSY, CLOSED, IDLE, READY, RUNNING } from "./Status.js"
+import { BUSY, CLOSED, GATED, IDLE, READY, RUNNING } from "./Status.js"
 import { type Definition, type Tagged, TypeId, type Verdict } from "./types.js"
 import { tellWhenRoom } from "./waits.js"
 
@@ -368,6 +368,7 @@ export class CellImpl implements Cell, Runnable {
 
   private register(): void {
     if (this.isHere) this.status = RUNNING
+    else if (this.status === GATED) return // the restart of a group has begun before its fiber first waits
     else if (this.isBatchOpen || this.mailbox.length > 0 || this.isDone()) {
       // Effect may have run other fibers since `next`
       this.status = READY
