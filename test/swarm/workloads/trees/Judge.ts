@@ -85,9 +85,7 @@ export class Judge {
     const mayEndAlone = this.instances.get(node)?.hasCrashed === true || node.children.length > 0
     const isOrdered = parent.kind === "group" && (parent.strategy !== "one-for-one" || !mayEndAlone)
     this.requireEnded("stop order", `${node.path} ends`, node.children)
-    // law 46: an end that a restart has begun goes on beside the instances that a stop begins for their mailboxes
-    const counts = (other: Node) => this.isStopping(node) || this.instances.get(other)?.drains === false
-    if (isOrdered) this.requireEnded("stop order", `${node.path} ends`, youngerThan(node), counts)
+    if (isOrdered) this.requireYoungerEnded("stop order", node, "ends")
     this.instances.delete(node)
   }
 
@@ -149,7 +147,7 @@ export class Judge {
     if (parent === undefined || parent.kind === "actor") return
     const { begins } = this.epochs.get(parent)!
     begins.set(node, (begins.get(node) ?? 0) + 1)
-    if (parent.strategy !== "one-for-one") this.requireEnded("start order", `${node.path} begins`, youngerThan(node))
+    if (parent.strategy !== "one-for-one") this.requireYoungerEnded("start order", node, "begins")
     if (this.isStopping(parent)) return
 
     const late = parent.children.slice(0, parent.children.indexOf(node)).find((elder) => !begins.has(elder))
@@ -167,6 +165,12 @@ export class Judge {
     }
     const { parent } = node
     this.run.count(rareEvents[parent === undefined ? "root" : parent.kind === "actor" ? "owned" : "nested"])
+  }
+
+  /** Law 46: what a restart has begun goes on beside the instances that a stop begins for their mailboxes. */
+  private requireYoungerEnded(property: string, node: Node, what: string): void {
+    const counts = (other: Node) => this.isStopping(node) || this.instances.get(other)?.drains === false
+    this.requireEnded(property, `${node.path} ${what}`, youngerThan(node), counts)
   }
 
   private requireEnded(
