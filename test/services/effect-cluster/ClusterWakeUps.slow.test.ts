@@ -24,7 +24,7 @@ const together = (...all: Array<Effect.Effect<unknown, unknown>>) =>
 
 const shardId = ShardId.make("default", 1)
 const address = new EntityAddress({ shardId, entityType: EntityType.make("type"), entityId: EntityId.make("id") })
-const request = { _tag: "IncomingRequest", envelope: { requestId: 1n, address } } as never
+const request = { _tag: "IncomingRequest", envelope: { requestId: 1n, address } }
 const slowToRegister = Effect.map(
   MessageStorage.make({ ...MessageStorage.noop, saveReply: (reply) => Effect.succeed(reply) }),
   (storage): MessageStorage.MessageStorage["Service"] => ({
@@ -34,7 +34,7 @@ const slowToRegister = Effect.map(
 )
 const callAt = (storage: MessageStorage.MessageStorage["Service"], isShutdown: () => boolean) =>
   Effect.provideService(
-    storage.registerReplyHandler(request),
+    Effect.scopedWith((callerScope) => storage.registerReplyHandler({ ...request, callerScope } as never)),
     Sharding,
     { isShutdown: Effect.sync(isShutdown) } as never
   )
