@@ -1294,6 +1294,38 @@ export const bugs = [
     bug: "(this.askSenders(), this.phase === \"closing\" && this.seal())",
     scenario: "virtual",
     law: "no message is lost"
+  },
+  {
+    name: "stop-does-not-wait-for-sent-messages",
+    file: "src/virtual/internal/stop.ts",
+    at: "«barrier.after(\"stop\", () => resume(Effect.void))»",
+    bug: "resume(Effect.void)",
+    scenario: "virtual",
+    law: "no message is lost"
+  },
+  {
+    name: "last-vote-is-ignored",
+    file: "src/virtual/internal/Host.ts",
+    at: "«this.lastVoteAt === undefined ? 1 : outageStretch»",
+    bug: "1",
+    scenario: "virtual",
+    law: "only a fault ends a lease"
+  },
+  {
+    name: "new-host-serves-before-it-is-connected",
+    file: "src/durable/actors/internal/hosts/Peers.ts",
+    at: "rank === 0 ? «this.missing.length === 0»",
+    bug: "true",
+    scenario: "virtual",
+    law: "ids move once the new node is ready"
+  },
+  {
+    name: "one-host-gets-all-partitions",
+    file: "src/protocols/placement/Placement.ts",
+    at: "+ «hash(nodeOf(id), partition)»",
+    bug: "hash(nodeOf(id))",
+    scenario: "virtual",
+    law: "a join moves about 1/n of the ids"
   }
 ]
 

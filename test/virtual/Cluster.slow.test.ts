@@ -124,7 +124,8 @@ describe("virtual actors in a cluster", () => {
     for (const delay of [0, 10, 30, 50, 80, 120]) {
       yield* Effect.sleep("4 seconds")
       const stops = Effect.all([a.stop, Effect.delay(b.stop, delay)], { concurrency: "unbounded" })
-      expect((yield* Effect.timeoutOption(stops, "2 seconds"))._tag, `after ${delay} ms`).toBe("Some")
+      // the shortest deadline is `lostAfter`
+      expect((yield* Effect.timeoutOption(stops, "2.5 seconds"))._tag, `after ${delay} ms`).toBe("Some")
       yield* Effect.all([a.restart(), b.restart()])
     }
   })

@@ -60,7 +60,7 @@ export class Host implements Landlord, VirtualActors {
   readonly tenures = new Set<Tenure>()
   readonly gates: ReadonlyArray<Gate>
   leases: Leases | undefined = undefined
-  private readonly barrier: Barrier
+  readonly barrier: Barrier
   /** By the prefix of their paths. */
   private readonly kinds: ReadonlyMap<string, Kind>
   /** By partition: the latest tenure, and the latest epoch that this node has heard of. */

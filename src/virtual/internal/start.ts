@@ -16,7 +16,7 @@ import { Host, type Settings } from "./Host.js"
 import { pathOf } from "./paths.js"
 import { withRecentRefs } from "./recentRefs.js"
 import type { Placement } from "./Site.js"
-import { end, handOver, rest, warnOfOutage } from "./stop.js"
+import { announceLastVote, end, handOver, rest } from "./stop.js"
 import { type Census, type Declared, type Node, VirtualActors } from "./types.js"
 
 /** Maximum length of an id, in UTF-16 code units. */
@@ -48,7 +48,7 @@ export interface Tenant {
   /** The steps of a stop: see `stop.ts`. */
   readonly rest: (hasSuccessor: boolean, millis: number) => Effect.Effect<void>
   readonly handOver: Effect.Effect<void>
-  readonly warnOfOutage: Effect.Effect<void>
+  readonly announceLastVote: Effect.Effect<void>
   readonly end: (isOrderly: boolean) => Effect.Effect<void>
 }
 
@@ -87,7 +87,7 @@ export const start = (
       isBusy: () => host.site.relayed.size > 0 || host.tenures.values().some(({ size }) => size > 0),
       rest: (hasSuccessor, millis) => rest(host, hasSuccessor, millis),
       handOver: handOver(host),
-      warnOfOutage: warnOfOutage(host),
+      announceLastVote: announceLastVote(host),
       end: (isOrderly) => end(host, isOrderly)
     }
   })

@@ -5,8 +5,8 @@
  *    cluster stops. A message wakes its actor again. The node then waits for its turn, because hosts that leave together
  *    could not take each other's last messages.
  * 2. `handOver`: the placement takes the partitions away, and the remaining activations move.
- * 3. `warnOfOutage`: if the store loses its majority with this node, the other hosts first take long leases. So a cluster whose
- *    nodes stop one after the other serves until the last one does.
+ * 3. `announceLastVote`: if the store loses its majority with this node, the other hosts first take long leases. So they
+ *    serve until their own stops.
  * 4. `end`: what is left is cut off.
  */
 import * as Effect from "effect/Effect"
@@ -86,23 +86,22 @@ export const rest = (host: Host, hasSuccessor: boolean, millis: number): Effect.
     yield* within(millis, Effect.andThen(drain(host), retire(host, maxRounds, () => true)))
   })
 
-/** Waits until the node has no activation, no waiting message, no answer to pass on and no lease. */
-export const handOver = (host: Host): Effect.Effect<void> => {
-  const { site, tenures } = host
-  const isEmpty = () => tenures.size === 0 && site.heldCount === 0
-  const leave = Effect.suspend(() => {
+/** Waits until the node has no activation, no waiting message, no answer to pass on and no lease, and what it has sent has arrived. */
+export const handOver = (host: Host): Effect.Effect<void> =>
+  Effect.gen(function*() {
+    const { barrier, site, tenures } = host
+    const isEmpty = () => tenures.size === 0 && site.heldCount === 0
     site.phase = "leaving"
-    return site.until(isEmpty)
-  })
-  return Effect.flatMap(leave, () => {
+    yield* site.until(isEmpty)
     if (!host.isReleased) site.placement.refresh()
     // the node's own program may have sent more meanwhile
-    return site.until(() => isEmpty() && host.isReleased && site.relayed.size === 0)
+    yield* site.until(() => isEmpty() && host.isReleased && site.relayed.size === 0)
+    // a host does not wait for the messages of a node that has gone
+    yield* Microtask.callback<void>((resume) => barrier.after("stop", () => resume(Effect.void)))
   })
-}
 
 /** Tells the other nodes repeatedly, for half of `lostAfter`. They also open the partitions of this one meanwhile. */
-export const warnOfOutage = ({ site }: Host): Effect.Effect<void> => {
+export const announceLastVote = ({ site }: Host): Effect.Effect<void> => {
   const warn = Effect.sync(() => {
     for (const node of site.system.remote?.nodes?.() ?? []) site.linkTo(node)?.send({ _tag: "LastVote" })
   })

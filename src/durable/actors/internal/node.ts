@@ -371,7 +371,7 @@ class Parts implements Node, Listener {
         if (tenant !== undefined && !tasks.isStopped) {
           const serving = membership.others.filter(({ isServing }) => isServing)
           const isLastVote = membership.others.length > 0 && !hasMajority(this.env.store, serving)
-          const ending = Effect.andThen(isLastVote ? tenant.warnOfOutage : Effect.void, tenant.end(true))
+          const ending = Effect.andThen(isLastVote ? tenant.announceLastVote : Effect.void, tenant.end(true))
           yield* Microtask.awaitFiber(tasks.run(ending)!)
         }
       }

@@ -9,6 +9,7 @@ import * as ActorNode from "../../../../src/durable/actors/ActorNode.js"
 import * as ActorStore from "../../../../src/durable/actors/ActorStore.js"
 import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
+import { nodeOf } from "../../../../src/protocols/placement/Placement.js"
 import * as KeyValue from "../../../../src/services/key-value/KeyValue.js"
 import type { VirtualActors } from "../../../../src/virtual/VirtualActor.js"
 import { together } from "../../workloads/callers.js"
@@ -118,6 +119,7 @@ export class Fleet {
     const view = Effect.flatMap(ActorStore.ActorStore, (store) => store.coordinate([], []))
     const found = Effect.map(view, ({ members, partitions }) => ({
       routes: JSON.stringify(partitions),
+      owners: partitions.map(({ owner }) => nodeOf(owner)),
       leases: members.map(([key]) => key).filter((key) => key.startsWith("#lease/"))
     }))
     return this.at(this.hosts[0]!, Effect.orElseSucceed(found, () => undefined))

@@ -39,6 +39,9 @@ export interface Design {
 
 export const boss = "Boss/"
 
+/** The default number of partitions. It is large enough to judge the share of a host, and its runs are slow. */
+export const manyPartitions = 64
+
 export const draw = (draws: Draws, { allows }: Observations): { design: Design; setting: Setting } => {
   // a run on Raft costs several times as much
   const ground = draws.chance(0.88) ? "shared store" : draws.pick(["Raft", "ClusterNode", "ClusterNode"])
@@ -76,6 +79,7 @@ export const draw = (draws: Draws, { allows }: Observations): { design: Design; 
 
   const usual = drawSetting(draws, { ...designOf(draws), tempo, isReplicated: false }, false, false)
   const options = { ...usual.options, handoverTimeout: 32 * tempo, sessionLifetime: 2 * tempo }
-  const setting = { ...usual, hosts, callers, partitions: draws.pick([1, 2, 3, 4, 8]), options }
-  return { design, setting }
+  const few = draws.pick([1, 2, 3, 4, 8])
+  const partitions = draws.fork("partitions").chance(0.1) ? manyPartitions : few
+  return { design, setting: { ...usual, hosts, callers, partitions, options } }
 }

@@ -2,12 +2,13 @@
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { windows } from "../../../../src/actor/internal/remote/Link.js"
+import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
 import { together } from "../../workloads/callers.js"
 import type { Cluster } from "../Cluster.js"
 import type { Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
 import type { Application } from "./Application.js"
-import type { Design } from "./design.js"
+import { type Design, manyPartitions } from "./design.js"
 import type { Fleet } from "./Fleet.js"
 import { type History, nameOf } from "./History.js"
 
@@ -131,21 +132,54 @@ const frozenHost = (scene: Scene) =>
     }
   })
 
+/** The new host may be unable to serve for a while. The ids must then stay where they are, and answer. */
 const join = (scene: Scene) =>
   Effect.gen(function*() {
-    const { cluster, design: { actors }, fleet, history, stage: { draws, setting: { tempo }, violation } } = scene
+    const { cluster, design: { actors, ground }, fleet, history, stage, store } = scene
+    const { count, draws, setting: { partitions, tempo }, violation } = stage
     const node = draws.pick(cluster.names)
     const before = yield* locate(scene, node, actors, tempo)
+    const { owners } = (yield* fleet.placement())! // the cluster is calm
     const known = history.activations.length
     const joiner = yield* fleet.join
-    const asks = Effect.forever(Effect.delay(locate(scene, node, actors, 4 * tempo), tempo))
-    yield* Effect.raceFirst(scene.calm, asks)
+
+    const probe = Effect.gen(function*() {
+      const silent = silentIn(yield* Effect.delay(locate(scene, node, actors, 4 * tempo), tempo / 2))
+      if (silent !== undefined) violation("an id delays no other", `${silent} has not answered, as ${joiner} joined`)
+      if ((yield* fleet.placement())?.owners.includes(joiner) !== true) return
+      const health = yield* fleet.at(joiner, DurableActors.health)
+      if (health?.isReady !== true) violation("ids move once the new node is ready", `${joiner}: ${health?.problems}`)
+    })
+    if (draws.chance(0.5)) {
+      count("a host joins before it can serve")
+      const from = ground === "shared store" && draws.chance(0.3) ? "the store" : "the other nodes"
+      const others = [...cluster.nodes.values()].filter(({ name }) => name !== joiner)
+      if (from === "the store") store.cutOff.add(joiner)
+      else yield* cluster.network.cut(cluster.nodes.get(joiner)!, others)
+      yield* Effect.replicateEffect(probe, draws.between(2, 20))
+      if ((yield* fleet.placement())?.owners.includes(joiner) === true) {
+        violation("ids move once the new node is ready", `${joiner} has partitions, and is cut off from ${from}`)
+      }
+      store.cutOff.delete(joiner)
+      yield* cluster.network.heal
+    }
+    yield* Effect.raceFirst(scene.calm, Effect.forever(probe))
 
     const stray = history.activations.slice(known).find(({ actor, process: { name } }) =>
       before.has(actor) && name !== joiner && name !== before.get(actor)
     )
     if (stray !== undefined) violation("a join moves ids only to the new node", `${nameOf(stray)}, as ${joiner} joined`)
+    if (partitions < manyPartitions) return
+
+    // no set of our names deviates by more than 3.75 standard deviations
+    count("the share of a new host is judged")
+    const moved = (yield* fleet.placement())!.owners.filter((owner, i) => owner !== owners[i]).length
+    const share = 1 / fleet.hosts.length
+    if (moved > 0 && Math.abs(moved - share * partitions) <= 4 * Math.sqrt(partitions * share * (1 - share))) return
+    violation("a join moves about 1/n of the ids", `${moved} of ${partitions} partitions, for n = ${1 / share}`)
   })
+
+export const rareEvents = ["a host joins before it can serve", "the share of a new host is judged"]
 
 export const experiments = {
   "the calls of the store are counted": { run: storeCalls, fits: ({ design }: Scene) => design.voters.length === 0 },

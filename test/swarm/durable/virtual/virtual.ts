@@ -9,7 +9,9 @@
  *
  * - Each singleton runs once, without a message, and each id answers.
  * - Each message was handled, unless a fault, a failed `initial` or a mailbox that drops explains its loss.
- * - The store has leases only of running hosts, and none after they have stopped.
+ * - The store has leases only of running hosts.
+ *
+ * The last two also hold after the final stop.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -23,12 +25,19 @@ import type { Stage } from "../Setting.js"
 import { SharedStore } from "../SharedStore.js"
 import { stagesOf } from "../stages.js"
 import { Application } from "./Application.js"
-import { boss, type Design, draw } from "./design.js"
-import { experiments, locate, type Scene, silentIn } from "./experiments.js"
+import { boss, type Design, draw, manyPartitions } from "./design.js"
+import { experiments, locate, rareEvents as ofExperiments, type Scene, silentIn } from "./experiments.js"
 import { Fleet, rareEvents as ofFleet } from "./Fleet.js"
 import { History, rareEvents as ofHistory } from "./History.js"
 
-export const rareEvents = [...ofFleet, ...ofHistory, ...Object.keys(experiments), "an outage of the store"]
+export const rareEvents = [
+  ...ofFleet,
+  ...ofHistory,
+  ...ofExperiments,
+  ...Object.keys(experiments),
+  "an outage of the store",
+  "voters stop one after the other"
+]
 
 export const virtual = (draws: Draws, observations: Observations): Effect.Effect<void, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -212,20 +221,42 @@ class Trial implements Scene {
     const fitting = Object.entries(experiments).filter(([, { fits }]) => fits(this))
     // only these few runs can show that writes are fenced
     const isFencing = this.design.ground === "ClusterNode" && this.fleet.hosts.length > 1 && draws.chance(0.6)
-    const [name, { run }] = draws.pick(fitting.filter(([name]) => !isFencing || name.includes("freezes")))
+    const isSharing = this.stage.setting.partitions === manyPartitions && this.fleet.canGrow
+    const wanted = isFencing ? "freezes" : isSharing ? "joins" : ""
+    const [name, { run }] = draws.pick(fitting.filter(([name]) => name.includes(wanted)))
     count(name)
     tell(name)
     return run(this)
   })
 
+  /** Each node sends some last messages, and stops. A message needs a host, so the callers go first. */
   private readonly stop = Effect.gen({ self: this }, function*() {
-    const { cluster, design, history, stage: { draws, eventually, violation }, store } = this
-    // the last voters have no majority
-    if (design.voters.length > 1) history.openFaults()
-    const stops = draws.shuffled([...cluster.nodes.values()]).map((node) => node.stop)
-    const all = design.voters.length > 1 || draws.chance(0.5) ? together(stops) : Effect.all(stops)
-    yield* eventually("nodes stop", Effect.as(all, undefined))
+    const { application, cluster, design: { actors, joinersVote, voters }, fleet, history, stage, store } = this
+    const { count, draws, eventually, setting: { callers, tempo }, violation } = stage
+    const leave = (node: string) => {
+      const last = Effect.forEach(
+        draws.shuffled(actors).slice(0, 4),
+        (actor) => application.tell(`last at ${node}`, actor)
+      )
+      return Effect.andThen(fleet.at(node, last), cluster.nodes.get(node)!.stop)
+    }
+    const inTurn = (nodes: ReadonlyArray<string>) =>
+      Effect.forEach(nodes, (node) => Effect.delay(leave(node), draws.size(1, 6 * tempo)))
+    const atOnce = (nodes: ReadonlyArray<string>) => together(nodes.map(leave))
+    const stop = (nodes: ReadonlyArray<string>, how = draws.chance(0.5) ? atOnce : inTurn) =>
+      eventually("nodes stop", Effect.as(how(draws.shuffled(nodes)), undefined))
 
+    yield* stop(callers)
+    yield* stop(fleet.hosts.filter((host) => !joinersVote && !voters.includes(host)))
+    const rest = fleet.running
+    // of more than three voters several outlast the majority, and nothing can move between them
+    if (rest.length > 3) history.openFaults()
+    const isInTurn = rest.length > 1 && draws.chance(0.5)
+    if (isInTurn) count("voters stop one after the other")
+    yield* stop(rest, isInTurn ? inTurn : atOnce)
+
+    const loss = this.loss()
+    if (loss !== undefined) violation("no message is lost", `${loss}, in the stop of all nodes`)
     const stale = this.staleIn(store.members.map(([key]) => key).filter((key) => key.startsWith("#lease/")))
     if (stale !== undefined) violation("no stale lease stays", `${stale}, after all nodes have stopped`)
   })
