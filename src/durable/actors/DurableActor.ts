@@ -190,8 +190,8 @@ const isDataFirst = (args: IArguments): boolean => args[0] instanceof RefImpl
  * the deadline, and the actor executes it once.
  *
  * It fails with the declared failure, with `Refused` or `StepFailed` if the request had no effect, or with
- * `OutcomeUnknown` if it may have one. Give it a `key` to repeat it safely then. Inside a handler or a job it gets a key
- * by itself. Interruption ends the waiting, and leaves the outcome unknown.
+ * `OutcomeUnknown` if it may have one. Give it a `key` to repeat it safely then. In code that may run again, a request that changes the actor needs
+ * `once`, `key` or `eachAttempt`. Interruption ends the waiting, and leaves the outcome unknown.
  *
  * @example
  * ```ts
@@ -291,7 +291,7 @@ export const part = <Q extends Tagged>(
  *
  * It fails like `ask`: with the declared failure of one part, with `Refused` or `StepFailed` if nothing has taken effect, or with
  * `OutcomeUnknown`. A transaction ends also without its caller, so give it a `key` to learn its outcome by repeating it. All
- * transactions share one space of keys. In a job it gets a key by itself. A handler uses `self.transaction` instead.
+ * transactions share one space of keys. In a job it needs `once`, `key` or `eachAttempt`, unless it only reads. A handler uses `self.transaction` instead.
  *
  * @example
  * ```ts

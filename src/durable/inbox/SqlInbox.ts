@@ -15,8 +15,7 @@ import { clampedMillis } from "../../fibers/clamping.js"
 import { DurableActors } from "../actors/internal/node.js"
 import { assertKnown } from "../actors/internal/stores/options.js"
 import type { Behavior, Type } from "../actors/internal/types.js"
-import type { Item } from "../tasks/internal/options.js"
-import type { AddOptions, Address, Task } from "../tasks/Task.js"
+import type { Address, RowOptions, Task } from "../tasks/Task.js"
 import type { AnyDeferred, AnyWorkflow } from "../workflows/internal/effectWorkflows.js"
 import { behaviorOf, inSchemaOf, insert } from "./internal/behavior.js"
 import { bodyOf } from "./internal/body.js"
@@ -109,7 +108,7 @@ export const send = <M extends Tagged>(
 ): Effect.Effect<void, SqlError, SqlClient> => Effect.flatMap(bodyOf(type, id, message), add)
 
 /**
- * Adds a task to the open transaction. It takes the options of `Task.add`, and needs no node. `after` counts from the commit.
+ * Adds a task to the open transaction. It needs no node. `after` counts from the commit.
  * It dies if the payload is larger than a message may be.
  *
  * @since 0.8.0
@@ -118,7 +117,7 @@ export const send = <M extends Tagged>(
 export const addTask = <A>(
   task: Task<A>,
   payload: NoInfer<A>,
-  options: AddOptions = {}
+  options: RowOptions = {}
 ): Effect.Effect<void, SqlError, SqlClient> => Effect.flatMap(addTaskBody(task.definition, payload, options), add)
 
 /**
@@ -129,7 +128,7 @@ export const addTask = <A>(
  */
 export const addTasks = <A>(
   task: Task<A>,
-  items: Iterable<Item<NoInfer<A>>>
+  items: Iterable<RowOptions & { readonly payload: NoInfer<A> }>
 ): Effect.Effect<void, SqlError, SqlClient> =>
   Effect.gen(function*() {
     yield* insert(yield* SqlClient, insertionOfAll(yield* addTaskBodies(task.definition, items)))
@@ -228,7 +227,7 @@ export const sendStatement = <M extends Tagged>(
 export const addTaskStatement = <A>(
   task: Task<A>,
   payload: NoInfer<A>,
-  options: AddOptions = {}
+  options: RowOptions = {}
 ): Effect.Effect<Statement> => Effect.flatMap(addTaskBody(task.definition, payload, options), statementOf)
 
 /**
@@ -237,7 +236,10 @@ export const addTaskStatement = <A>(
  * @since 0.9.0
  * @category statements
  */
-export const addTasksStatement = <A>(task: Task<A>, items: Iterable<Item<NoInfer<A>>>): Effect.Effect<Statement> =>
+export const addTasksStatement = <A>(
+  task: Task<A>,
+  items: Iterable<RowOptions & { readonly payload: NoInfer<A> }>
+): Effect.Effect<Statement> =>
   Effect.flatMap(addTaskBodies(task.definition, items), (bodies) => inChosenSchema(insertionOfAll(bodies)))
 
 /**

@@ -22,6 +22,7 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { Needs, Program } from "../../actor/declare/internal/generators.js"
 import type { OutcomeUnknown } from "../../services/consensus/ReplicatedStateMachine.js"
+import type { Frequency } from "../actors/internal/calls/options.js"
 import type { Refused, StepFailed } from "../actors/internal/errors.js"
 import type { DurableActors } from "../actors/internal/node.js"
 import { assertKnown } from "../actors/internal/stores/options.js"
@@ -36,6 +37,9 @@ export type { AddOptions, Address } from "./internal/options.js"
 
 /** @since 0.9.0 */
 export type { Item } from "./internal/options.js"
+
+/** @since 0.10.0 */
+export type { RowOptions } from "./internal/options.js"
 
 /**
  * A kind of task with the payload `A`, without its code. It is enough for the list of a node that only adds tasks.
@@ -181,7 +185,8 @@ type CallError = Refused | StepFailed | OutcomeUnknown
 
 /**
  * Adds a task, and returns when it is stored. Inside a SQL transaction it joins that transaction, which needs
- * `SqlInbox.actor()`. A job or an activity that is retried adds it only once. It dies with a `RangeError` for an invalid option.
+ * `SqlInbox.actor()`. In a handler it commits with the step. A task, a job or an activity must give it `once`, `eachAttempt` or
+ * `idempotencyKey`. It dies with a `RangeError` for an invalid option.
  *
  * With a key or a serial key, it takes effect after all additions and cancellations that have committed in SQL.
  *
@@ -213,8 +218,12 @@ export const addAll = <A>(
  * @since 0.8.0
  * @category calls
  */
-export const cancel = <A>(task: Task<A>, address: Address): Effect.Effect<boolean, CallError, DurableActors> =>
-  calls.cancel(task.definition, address) as Effect.Effect<never> // its Schemas have decoded the outcome
+export const cancel = <A>(
+  task: Task<A>,
+  address: Address,
+  options: Frequency = {}
+): Effect.Effect<boolean, CallError, DurableActors> =>
+  calls.cancel(task.definition, address, options) as Effect.Effect<never> // its Schemas have decoded the outcome
 
 /**
  * Returns the status of the task with this key. It sees each addition that has committed. It is refused if the address lacks the

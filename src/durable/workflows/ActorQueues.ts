@@ -3,8 +3,12 @@
  *
  * @since 0.6.0
  */
+import * as Effect from "effect/Effect"
+import type { PersistedQueue } from "effect/persistence/PersistedQueue"
+import type { Frequency } from "../actors/internal/calls/options.js"
 import type { Behavior } from "../actors/internal/types.js"
 import { behaviorOf } from "./internal/queues/behavior.js"
+import { OfferFrequency } from "./internal/queues/offers.js"
 import type { Services } from "./internal/queues/services.js"
 import { type Options, settingsOf } from "./internal/queues/settings.js"
 
@@ -31,3 +35,17 @@ export interface Store extends Behavior<never> {
 export const store = (options: Options = {}): Store =>
   // its handlers need only the services that it brings along
   behaviorOf(settingsOf(options)) as unknown as Store
+
+/**
+ * Like the `offer` of a `PersistedQueue`, with the options that an offer without an `id` needs in a task, a job, an activity or
+ * a worker. Returns the id of the item.
+ *
+ * @since 0.10.0
+ * @category calls
+ */
+export const offer = <A, R>(
+  queue: PersistedQueue<A, R>,
+  item: NoInfer<A>,
+  { eachAttempt, once, ...rest }: Frequency & NonNullable<Parameters<PersistedQueue<A, R>["offer"]>[1]>
+): ReturnType<PersistedQueue<A, R>["offer"]> =>
+  Effect.provideService(queue.offer(item, rest), OfferFrequency, { eachAttempt, once, item })

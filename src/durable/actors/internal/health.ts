@@ -5,6 +5,7 @@ import { isImporter, obstacleOf } from "../../../protocols/durable-actors/Import
 import type { Health } from "../../../services/internal/types.js"
 import type { Node } from "./node.js"
 import type { Environment } from "./partition/Environment.js"
+import { holdsOf } from "./runtime/Holds.js"
 import { replicaProblemOf, replicasOf } from "./stores/replicas.js"
 
 export type { Health }
@@ -28,7 +29,9 @@ export const healthOf = ({ caller, env, hosting, refusal }: Node): Health => {
     : undefined
   const others = [env.driver.progress.hasView ? env.driver.peers.problem : undefined, full, lease, replica?.detail]
   const unserved = hosting.named.unservedSingletons.problems
-  const problems = [...new Set([...obstacles, ...others, ...unserved])].filter((problem) => problem !== undefined)
+  const problems = [...new Set([...obstacles, ...others, ...unserved, ...holdsOf(env)?.problems ?? []])].filter((
+    problem
+  ) => problem !== undefined)
   const health = { isReady: obstacles.length === 0, isLive: true, problems }
   return status === undefined ? health : withReplica(health, status)
 }

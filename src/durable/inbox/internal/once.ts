@@ -78,7 +78,7 @@ export const onceOn =
         )
         if (result === usedTwice) return yield* refuse(running, name, key)
         // only the receipt tells whether an earlier use has committed, because a transaction around it may have rolled back
-        if (!isSkipped || counts.get(name) === 1 || running.mayRepeatNames === true) return
+        if (!isSkipped || counts.get(name) === 1) return
         yield* markReceipt(running, table, key)
         return yield* refuse(running, name, key)
       })

@@ -7,6 +7,7 @@ import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
 import { call, targetOf } from "../../actors/internal/calls/calls.js"
 import type { InboxFigures } from "../../actors/internal/calls/Inbox.js"
+import { eachAttempt } from "../../actors/internal/calls/options.js"
 import { briefOf, Refused } from "../../actors/internal/errors.js"
 import type { Node } from "../../actors/internal/node.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
@@ -41,7 +42,7 @@ const fullReadMillis = 10_000
 
 /** Fails if the table belongs to another cluster. */
 export const checkOwner = Effect.fnUntraced(function*(node: Node, table: Table, claims: boolean) {
-  const token = (yield* call(targetOf(node, Relay, relayId), new Identify(), "ask", undefined)) as string // see `Identify`
+  const token = (yield* call(targetOf(node, Relay, relayId), new Identify(), "ask", eachAttempt)) as string // see `Identify`
   if (claims) return yield* answered(claim(node.env.store, table, token))
   const { errorAt } = yield* answered(standingOf(node.env.store, table, token))
   const error = errorAt(yield* answered(table.owner))
@@ -84,7 +85,7 @@ export const relayBatch = Effect.fnUntraced(function*(node: Node, table: Table, 
     targetOf(node, Relay, relayId),
     new Take(only === undefined ? {} : { only }),
     "ask",
-    undefined
+    eachAttempt
   )
   const { batch, unhandled } = answer as { batch: ReadonlyArray<Taken>; unhandled: number } // its Schema has decoded it
   if (batch.length > 0) yield* answered(table.remove(batch))

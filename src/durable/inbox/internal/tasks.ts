@@ -6,13 +6,13 @@ import { reservedBytes } from "../../actors/internal/settings.js"
 import { addsOf, checkSizes, rowsOf } from "../../tasks/internal/calls.js"
 import type { Definition } from "../../tasks/internal/declaration.js"
 import { laneOf, shardOfKeys } from "../../tasks/internal/names.js"
-import { type AddOptions, type Address, type Item, keysOf } from "../../tasks/internal/options.js"
+import { type Address, keysOf, type RowOptions } from "../../tasks/internal/options.js"
 import { type Bodies, bodiesOf, bodyOf } from "./body.js"
 
 /** The limit of a store in PostgreSQL, which has the largest commits. A writer without a node cannot know a lower one. */
 const defaultStepBytes = 8_388_608 - reservedBytes
 
-export const addTaskBodies = (task: Definition, items: Iterable<Item<unknown>>): Effect.Effect<Bodies> =>
+export const addTaskBodies = (task: Definition, items: Parameters<typeof addsOf>[1]): Effect.Effect<Bodies> =>
   Effect.gen(function*() {
     const node = Option.getOrUndefined(yield* Effect.serviceOption(DurableActors))
     const adds = addsOf(task, items)
@@ -20,7 +20,7 @@ export const addTaskBodies = (task: Definition, items: Iterable<Item<unknown>>):
     return yield* bodiesOf(task.type, rowsOf(task, adds))
   })
 
-export const addTaskBody = (task: Definition, payload: unknown, options: AddOptions): Effect.Effect<string> =>
+export const addTaskBody = (task: Definition, payload: unknown, options: RowOptions): Effect.Effect<string> =>
   Effect.map(addTaskBodies(task, [{ ...options, payload }]), ({ heads, tail }) => heads[0] + tail)
 
 export const cancelTaskBody = (task: Definition, address: Address): Effect.Effect<string> =>

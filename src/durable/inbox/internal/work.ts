@@ -43,8 +43,6 @@ export interface Running {
   readonly part: ReadonlyArray<string | number>
   /** Reads in the open transaction whether a cancellation of the work has committed. */
   readonly isCancelled?: ((isNested: boolean) => Effect.Effect<boolean, unknown>) | undefined
-  /** True for work from before Synod 0.9.0, in which the second use of a name is skipped. */
-  readonly mayRepeatNames?: boolean
   /** Gives false if the work has ended. A host that was paused may still be running such an attempt. */
   readonly isCurrent: Read<boolean>
 }
@@ -115,7 +113,6 @@ const ofActivity = (scene: Scene): Running => {
   return {
     env,
     attempt: within ?? run,
-    mayRepeatNames: within?.origin.hasEarlierRules === true,
     work: Effect.succeed({ kind: "execution", id, incarnation }),
     part: [name, run.history.renewals.get(name) ?? 0, earlierSuccesses(scene)],
     // a later run may have recorded a failure of this activity
@@ -134,7 +131,6 @@ const ofJob = (attempt: Attempt): Running => {
     attempt,
     work: Effect.succeed({ kind: "job", key: row.key }),
     part: [],
-    mayRepeatNames: attempt.isUncounted,
     isCancelled: cancellations.get(attempt),
     isCurrent: Effect.map(fresh(env, stored), ([value]) => value !== undefined)
   }

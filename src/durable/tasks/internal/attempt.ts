@@ -60,7 +60,7 @@ const takeLane = ({ messages }: Definition, shard: Target, attempt: Attempt, run
 /** A task with a key may have been replaced during an earlier attempt. */
 const isInDoubt = (job: Job, run: Head): boolean => doomed.has(job) || (run.key !== "" && isRepeated(job))
 
-/** The call is not one of the job. Its automatic key would give each later attempt the first answer. */
+/** The call is not one of the job, and waits for none of its sends. */
 const askShard = (shard: Target, begin: Of<"Begin">): Effect.Effect<void, Hopeless | Parked> =>
   call(shard, begin, "ask", undefined).pipe(
     Effect.updateContext((context: Context.Context<never>) => Context.omit(CurrentOrigin)(context)),
@@ -103,8 +103,7 @@ const jobOf = <Run extends Head>(
         return given.attempt
       }
     }
-    // an operator has accepted the success of its last attempt
-    const work = attempt?.mayOmit === true ? Effect.void : lifted(code(run, context, epoch))
+    const work = lifted(code(run, context, epoch))
     refusePromise(work, title)
     yield* work
     const isAwaited = hasLane(run) || attempt?.remote !== undefined || !calmShardsOf(epoch).has(actorKey)

@@ -1,29 +1,30 @@
 /** Finds the shard of a task, and reaches it by a call or through the SQL inbox. */
 import * as Effect from "effect/Effect"
+import { withFiber } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
-import { isOpen } from "../../../fibers/OpenTransactions.js"
-import { call, type Mode, targetOf, tooLarge } from "../../actors/internal/calls/calls.js"
+import { call, type Mode, targetOf, tooLarge, type Wording } from "../../actors/internal/calls/calls.js"
 import { deliverWaiting } from "../../actors/internal/calls/deliverWaiting.js"
+import { unmarked } from "../../actors/internal/calls/fromWork.js"
 import type { JoinedRow } from "../../actors/internal/calls/Inbox.js"
-import { joinOr, mayOnlyRead } from "../../actors/internal/calls/openTransactions.js"
+import { joinOr, mayOnlyRead, sendOr } from "../../actors/internal/calls/openTransactions.js"
+import { type CallOptions, checkOptions, type Frequency, saysHowOften } from "../../actors/internal/calls/options.js"
 import { Refused } from "../../actors/internal/errors.js"
 import { contentOf } from "../../actors/internal/keys/digest.js"
 import { DurableActors, type Node } from "../../actors/internal/node.js"
 import { inTime } from "../../actors/internal/operations/overview.js"
 import { assertListed } from "../../actors/internal/partition/Environment.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
-import { type RunningJob, runningOrigin } from "../../actors/internal/step/Origin.js"
+import { runningOrigin } from "../../actors/internal/step/Origin.js"
 import type { Definition, Of, Status } from "./declaration.js"
 import { hasLane, type Keys, laneOf, shardOf, shardOfKeys } from "./names.js"
-import { addOf, type AddOptions, type Address, type Item, keysOf } from "./options.js"
+import { addOf, type AddOptions, type Address, type Item, keysOf, type RowOptions } from "./options.js"
 import { lacksSerialKey, serialKeysOf } from "./serialKeys.js"
 
-/** Places a task without keys by its content. A `job` names that as its idempotency key does, which outlasts a change of the Schema. */
-export const shardOfAdd = ({ type: { declared } }: Definition, add: Of<"Add">, job?: RunningJob): string => {
+/** Places a task without keys by its content. */
+export const shardOfAdd = ({ type: { declared } }: Definition, add: Of<"Add">): string => {
   if (hasLane(add)) return shardOfKeys(add)
   const type = typeOf(declared)
-  const message = type.write("message", add._tag, add)
-  return shardOf(job?.contentOf(type, message) ?? contentOf(type, message, undefined))
+  return shardOf(contentOf(type, type.write("message", add._tag, add)))
 }
 
 /** Waits until the shard has handled the committed rows of the SQL inbox that have the lane of these keys. */
@@ -33,21 +34,21 @@ const awaitRows = (node: Node, { type }: Definition, keys: Keys) =>
     ({ detail }) => new Refused({ reason: "Unreachable", detail })
   )
 
-const callWithLane = (node: Node, { type }: Definition, message: Keys & Tagged, mode: Mode) =>
-  Effect.flatMap(runningOrigin, (origin) => {
-    const shard = targetOf(node, type, shardOfKeys(message))
-    // a job may add other tasks in each attempt, and a handler is recognized by the positions of its calls
-    const isOfJob = message.key !== "" && origin?.job !== undefined
-    const target = isOfJob ? { ...shard, subject: JSON.stringify([message.serialKey, message.key]) } : shard
-    return call(target, message, mode, undefined)
-  })
+/** An attempt has one set of names for all shards of a kind of task. */
+const callShard = (
+  node: Node,
+  { type }: Definition,
+  [id, message, mode]: readonly [string, Tagged, Mode],
+  options: CallOptions = {},
+  extras: Parameters<typeof call>[4] = {}
+) => call({ ...targetOf(node, type, id), family: type.name }, message, mode, options, extras)
 
 /** Calls the shard of these keys after it has handled their committed rows of the SQL inbox. */
-const askInTurn = (node: Node, task: Definition, message: Keys & Tagged) =>
+const askInTurn = (node: Node, task: Definition, message: Keys & Tagged, options?: CallOptions, wording?: Wording) =>
   Effect.gen(function*() {
     assertListed(node.env, typeOf(task.type.declared))
     yield* awaitRows(node, task, message)
-    return yield* callWithLane(node, task, message, "ask")
+    return yield* callShard(node, task, [shardOfKeys(message), message, "ask"], options, { wording })
   })
 
 const statusOf = (node: Node, task: Definition, keys: Keys) =>
@@ -69,6 +70,14 @@ const checkMiss = Effect.fnUntraced(function*(node: Node, task: Definition, { ke
   }
 })
 
+/** Refuses calls of code that may run again, unless each says how often it takes effect. */
+const assertMarked = (all: ReadonlyArray<CallOptions>, { keyName, line, title }: Wording) =>
+  Effect.flatMap(
+    runningOrigin,
+    (origin) =>
+      origin === undefined || all.every(saysHowOften) ? Effect.void : origin.refuse(unmarked(title, line, keyName))
+  )
+
 export const describe = Effect.fnUntraced(function*(task: Definition, address: Address) {
   const keys = keysOf(task, address)
   const node = yield* DurableActors
@@ -77,23 +86,30 @@ export const describe = Effect.fnUntraced(function*(task: Definition, address: A
   return status
 })
 
-export const cancel = Effect.fnUntraced(function*(task: Definition, address: Address) {
+export const cancel = Effect.fnUntraced(function*(task: Definition, address: Address, options: Frequency) {
   const keys = keysOf(task, address)
   const node = yield* DurableActors
   const message = new task.messages.Cancel(keys)
-  const mustJoin = mayOnlyRead(yield* Effect.context<never>())
-  const isFound = mustJoin ? exists(yield* statusOf(node, task, keys)) : yield* askInTurn(node, task, message)
+  const title = `the cancellation of ${task.title}`
+  const wording = { title, line: (given: string) => `Task.cancel(${task.type.name}, address, ${given})` }
+  const mustJoin = yield* withFiber((fiber) => Effect.succeed(mayOnlyRead(fiber)))
+  if (!mustJoin) yield* assertMarked([options], wording)
+  const isFound = mustJoin
+    ? exists(yield* statusOf(node, task, keys))
+    : yield* askInTurn(node, task, message, options, wording)
   if (!isFound) yield* checkMiss(node, task, keys)
   if (!mustJoin) return isFound
 
   const row = { type: task.type, rows: Effect.succeed([{ id: shardOfKeys(keys), lane: laneOf(keys), message }]) }
-  yield* joinOr(node.env, { ...row, title: `the cancellation of ${task.title}`, explicit: "cancelTask" }, Effect.void)
+  yield* joinOr(node.env, { ...row, title, explicit: "cancelTask" }, Effect.void)
   return isFound
 })
 
 /** Returns the messages that add these tasks. It throws if an option or a payload is invalid. */
-export const addsOf = (task: Definition, items: Iterable<Item<unknown>>): ReadonlyArray<Of<"Add">> =>
-  Array.from(items, ({ payload, ...options }) => addOf(task, payload, options))
+export const addsOf = (
+  task: Definition,
+  items: Iterable<RowOptions & { readonly payload: unknown }>
+): ReadonlyArray<Of<"Add">> => Array.from(items, ({ payload, ...options }) => addOf(task, payload, options))
 
 /** Fails if an addition is too large. Returns the size of the largest. */
 export const checkSizes = (task: Definition, adds: ReadonlyArray<Of<"Add">>, maxStepBytes: number) =>
@@ -112,19 +128,35 @@ export const checkSizes = (task: Definition, adds: ReadonlyArray<Of<"Add">>, max
 export const rowsOf = (task: Definition, adds: ReadonlyArray<Of<"Add">>): ReadonlyArray<JoinedRow> =>
   adds.map((message) => ({ id: shardOfAdd(task, message), lane: hasLane(message) ? laneOf(message) : "", message }))
 
+/** The message that adds a task, and the options of its call. `given` is the object by which a repetition is recognized. */
+interface Addition {
+  readonly add: Of<"Add">
+  readonly options: CallOptions
+  readonly given: unknown
+}
+
 export const add = (task: Definition, payload: unknown, options: AddOptions) => addAll(task, [{ ...options, payload }])
 
 export const addAll = Effect.fnUntraced(function*(task: Definition, items: Iterable<Item<unknown>>) {
-  const adds = addsOf(task, items)
+  const additions = Array.from(items, (given): Addition => {
+    const { eachAttempt, idempotencyKey: key, once, payload, ...rest } = given
+    const options = { eachAttempt, key, once }
+    checkOptions(options, "execute", "idempotencyKey")
+    return { add: addOf(task, payload, rest), options, given }
+  })
+  const adds = additions.map(({ add }) => add)
   const node = yield* DurableActors
   assertListed(node.env, typeOf(task.type.declared))
   const largest = yield* checkSizes(task, adds, node.env.settings.maxStepBytes)
-  const context = yield* Effect.context<never>()
-  const direct = addDirectly(node, task, adds, Math.min(maxCalls, Math.ceil(maxBytes / largest)))
-  if (!isOpen(context) && !mayOnlyRead(context)) return yield* direct
 
-  const joining = { type: task.type, rows: Effect.sync(() => rowsOf(task, adds)), needsKey: true }
-  yield* joinOr(node.env, { ...joining, title: `the addition of ${task.title}`, explicit: "addTask" }, direct)
+  const title = `the addition of ${task.title}`
+  const line = (given: string) => `Task.add(${task.type.name}, payload, ${given})`
+  const wording = { title, line, keyName: "idempotencyKey" }
+  const options = additions.map((one) => one.options)
+  const size = Math.min(maxCalls, Math.ceil(maxBytes / largest), Math.ceil(node.env.settings.maxCalls / 4))
+  const direct = Effect.andThen(assertMarked(options, wording), addDirectly(node, task, additions, size, wording))
+  const rows = Effect.sync(() => rowsOf(task, adds))
+  yield* sendOr(node.env, { type: task.type, rows, options, title, explicit: "addTask" }, direct)
 })
 
 /** The most calls that one `addAll` has under way, and about the most bytes. They share their commits. */
@@ -132,17 +164,18 @@ const maxCalls = 256
 const maxBytes = 8 * 2 ** 20
 
 const addDirectly = Effect.fnUntraced(
-  function*(node: Node, task: Definition, adds: ReadonlyArray<Of<"Add">>, atOnce: number) {
-    const addOne = (add: Of<"Add">) =>
-      hasLane(add) ? callWithLane(node, task, add, "execute") : addWithoutLane(node, task, add)
-    // the calls of a handler are recognized by their positions, which concurrent ones would mix up
+  function*(node: Node, task: Definition, additions: ReadonlyArray<Addition>, size: number, wording: Wording) {
     const origin = yield* runningOrigin
-    const isByPosition = origin !== undefined && (origin.isOfStep || origin.hasEarlierRules)
-    const size = isByPosition ? 1 : Math.min(atOnce, Math.ceil(node.env.settings.maxCalls / 4))
-    for (const [number, round] of roundsOf(adds).entries()) {
+    const addOne = ({ add, given, options, options: { key, once } }: Addition) => {
+      // a repetition must reach the shard that has its key, whatever its payload is
+      const name = key ?? (once && origin && origin.workName + once)
+      const id = hasLane(add) || name === undefined ? shardOfAdd(task, add) : shardOf(name)
+      return callShard(node, task, [id, add, "execute"], options, { wording, given })
+    }
+    for (const [number, round] of roundsOf(additions).entries()) {
       for (let i = 0; i < round.length; i += size) {
         const some = round.slice(i, i + size)
-        if (number === 0) yield* forAll(some.filter(hasLane), (add) => awaitRows(node, task, add))
+        if (number === 0) yield* forAll(some.filter(({ add }) => hasLane(add)), ({ add }) => awaitRows(node, task, add))
         yield* forAll(some, addOne)
       }
     }
@@ -154,29 +187,16 @@ const forAll = <A, E>(all: ReadonlyArray<A>, run: (one: A) => Effect.Effect<unkn
   all.length === 1 ? run(all[0]!) : Effect.forEach(all, run, { concurrency: "unbounded", discard: true })
 
 /** Returns the first addition of each lane, then the second of each, and so on, because concurrent calls have no order. */
-const roundsOf = (adds: ReadonlyArray<Of<"Add">>): ReadonlyArray<ReadonlyArray<Of<"Add">>> => {
-  const rounds: Array<Array<Of<"Add">>> = []
+const roundsOf = (additions: ReadonlyArray<Addition>): ReadonlyArray<ReadonlyArray<Addition>> => {
+  const rounds: Array<Array<Addition>> = []
   const counts = new Map<string, number>()
-  for (const add of adds) {
+  for (const one of additions) {
+    const { add } = one
     const lane = add.serialKey === "" ? `k${add.key}` : `s${add.serialKey}`
     const number = counts.get(lane) ?? 0
     if (hasLane(add)) counts.set(lane, number + 1)
     if (number === rounds.length) rounds.push([])
-    rounds[number]!.push(add)
+    rounds[number]!.push(one)
   }
   return rounds
 }
-
-/** Only a shard can tell that an attempt repeats an addition with another payload. So all additions of one piece of work go to one. */
-const addWithoutLane = (node: Node, task: Definition, message: Of<"Add">) =>
-  Effect.flatMap(runningOrigin, (origin) => {
-    const job = origin?.job
-    const once = Effect.suspend(() => {
-      const id = origin === undefined || origin.hasEarlierRules
-        ? shardOfAdd(task, message, job)
-        : shardOf(origin.workName)
-      return call(targetOf(node, task.type, id), message, "execute", undefined, undefined, true)
-    })
-    // an activity can name the content of a call only inside `around`
-    return job?.around?.(once, [typeOf(task.type.declared)], false) ?? once
-  })

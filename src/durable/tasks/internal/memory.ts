@@ -1,6 +1,6 @@
 /** The jobs of one shard, as its owner has them in memory. The steps of the shard and its attempts meet here. */
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
-import { isUncounted } from "../../actors/internal/jobs/callKeys.js"
+import { isFromFormat8 } from "../../actors/internal/jobs/callKeys.js"
 import type { Job } from "../../actors/internal/jobs/Job.js"
 import type { Node } from "../../actors/internal/node.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
@@ -35,7 +35,7 @@ export const countAttempt = (job: Job): void => {
  * reaches the code of the task. It replaces the job instead of a further attempt. Format 8 has promised a further one after a move.
  */
 export const isRepeated = (job: Job): boolean =>
-  (isInherited(job) && !isUncounted(job.row.key)) || (attemptCounts.get(job) ?? 0) > 1
+  (isInherited(job) && !isFromFormat8(job)) || (attemptCounts.get(job) ?? 0) > 1
 
 /** True if a job can be put back into its queue. */
 export const isWithdrawable = (job: Job): boolean => job.status !== "running" && isUntouched(job)

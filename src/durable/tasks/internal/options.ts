@@ -2,6 +2,7 @@
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 import { clampedMillis } from "../../../fibers/clamping.js"
+import type { Frequency } from "../../actors/internal/calls/options.js"
 import { assertKnown } from "../../actors/internal/stores/options.js"
 import type { Definition, Of } from "./declaration.js"
 import type { Keys } from "./names.js"
@@ -19,10 +20,12 @@ export interface Address {
 }
 
 /**
- * @since 0.8.0
+ * The options of an addition that commits with a SQL transaction.
+ *
+ * @since 0.10.0
  * @category models
  */
-export interface AddOptions {
+export interface RowOptions {
   /** The earliest time at which it runs. */
   readonly at?: Date | undefined
   /** The least time for which it waits. */
@@ -36,6 +39,18 @@ export interface AddOptions {
   readonly serialKey?: string | undefined
   /** An integer of 32 bits. A lower number runs first, among the waiting tasks of one of 16 shards. Defaults to 0. */
   readonly priority?: number | undefined
+}
+
+/**
+ * @since 0.8.0
+ * @category models
+ */
+export interface AddOptions extends RowOptions, Frequency {
+  /**
+   * Only the first addition with this idempotency key counts, also after its task has ended. A repetition with another payload
+   * or other options is refused. It is unique within the `serialKey`, or else the `key`, if the task has one.
+   */
+  readonly idempotencyKey?: string | undefined
 }
 
 /**
@@ -73,7 +88,7 @@ export const keysOf = ({ title }: Definition, address: Address): Keys => {
   return { key: checkedKey(title, "key", address.key), serialKey: optionalKey(title, "serialKey", address.serialKey) }
 }
 
-export const addOf = ({ messages, title }: Definition, payload: unknown, options: AddOptions): Of<"Add"> => {
+export const addOf = ({ messages, title }: Definition, payload: unknown, options: RowOptions): Of<"Add"> => {
   assertKnown(title, options, ["at", "after", "key", "serialKey", "priority"])
   const { after, at, priority = 0 } = options
   if (at !== undefined && after !== undefined) throw new RangeError(`${title}: give either at or after, and not both`)

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import type { AnyRequest, Success, Tagged } from "../../../actor/Actor.js"
 import { call, type Target, targetOf } from "../../actors/internal/calls/calls.js"
 import { briefMillis, deliverWaiting, holdsConnection } from "../../actors/internal/calls/deliverWaiting.js"
+import { eachAttempt } from "../../actors/internal/calls/options.js"
 import { hasHadEffect3 } from "../../actors/internal/deploys/workflowEditions.js"
 import { EventsLost, Refused } from "../../actors/internal/errors.js"
 import { nextEvents } from "../../actors/internal/events/subscriptions.js"
@@ -66,7 +67,7 @@ export class Client {
   }
 
   private askActor<Q extends Tagged & AnyRequest>(request: Q, repeating: Patience): Effect.Effect<Success<Q>> {
-    const once = call(this.target, request, "ask", undefined) as Effect.Effect<Success<Q>, unknown> // its Schema has decoded it
+    const once = call(this.target, request, "ask", eachAttempt) as Effect.Effect<Success<Q>, unknown> // its Schema has decoded it
     const answered = Effect.orDie(persistently(once, repeating))
     const { id, node, type } = this.target
     if (request._tag === "Start") {

@@ -7,7 +7,7 @@ import type { AnyRequest, Success, Tagged } from "../../../actor/Actor.js"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import { clampedMillis } from "../../../fibers/clamping.js"
 import * as Requests from "../../../fibers/Requests.js"
-import { joinOr, mayOnlyRead, refusedWrite } from "../../actors/internal/calls/openTransactions.js"
+import { mayOnlyRead, refuseWrite, sendOr } from "../../actors/internal/calls/openTransactions.js"
 import { hasHadEffect3 } from "../../actors/internal/deploys/workflowEditions.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { RunningWork } from "../../actors/internal/runtime/Shutdown.js"
@@ -69,20 +69,6 @@ export const inBody = <A>(what: string, f: (scene: Scene, instance: Instance) =>
       : f(scene, instance)
   )
 
-/**
- * A handler's call would get its key from its position. A step that runs again after a deploy may start another version, and would
- * then be refused. The call still follows the earlier steps of its actor, and a part of a transaction still cannot make it.
- */
-const inStep = <A>(call: Effect.Effect<A>): Effect.Effect<A> =>
-  Effect.flatMap(Effect.serviceOption(CurrentOrigin), (found) => {
-    const origin = Option.getOrUndefined(found)
-    if (origin?.isOfStep !== true || origin.isEnded || origin.isInTransaction) return call
-    return Effect.andThen(
-      origin.beforeRead("calls a workflow"),
-      Effect.provideService(call, CurrentOrigin, keyless(origin))
-    )
-  })
-
 /** An id of Effect 3 leads to a newer execution only after it has got a start. */
 const addressOf = (scene: Scene | undefined, actorId: string): string => {
   const newId = scene?.run.setup.oldIds?.newIds.get(actorId)
@@ -108,7 +94,7 @@ export const ask = <Q extends Tagged & AnyRequest>(
       }
       const now = () => engine.ground.mode.readTime(node.env.tasks.now) ?? 0
       const deadline = now() + engine.settings.timeout
-      return inStep(client.ask(request, { isOver: () => now() >= deadline }))
+      return client.ask(request, { isOver: () => now() >= deadline })
     }))
 
 const resultOf = (workflow: AnyWorkflow, { exit, status }: Summary): Effect.Effect<Result | undefined> => {
@@ -141,14 +127,14 @@ const follow = Effect.fnUntraced(function*(engine: Engine, actorId: string, firs
   return summary
 })
 
-/** Sends an execution a message that needs no answer. Inside a SQL transaction it joins that, and otherwise it runs `direct`. */
+/** Sends an execution a message that needs no answer. It joins an open SQL transaction or the step of a handler, and otherwise it runs `direct`. */
 const inTransactionOr = <A>(
   env: Environment,
   explicit: "interrupt" | "signal" | "start",
   { actorId, message }: { readonly actorId: string; readonly message: Effect.Effect<Tagged> },
   direct: Effect.Effect<A>
 ): Effect.Effect<A | void> =>
-  joinOr(env, {
+  sendOr(env, {
     type: Execution,
     rows: Effect.map(message, (one) => [{ id: actorId, message: one }]),
     title: `the ${explicit} of ${actorId}`,
@@ -184,10 +170,7 @@ const execute =
           const child = Effect.suspend(() => operations.child(scene, instance, given))
           if (scene.within === undefined) return child
           if (discard) return inTransactionOr(env, "start", start, child)
-          return Effect.flatMap(
-            Effect.context<never>(),
-            (context) => mayOnlyRead(context) ? Effect.die(refusedWrite(`the start of ${actorId}`)) : child
-          )
+          return withFiber((fiber) => mayOnlyRead(fiber) ? refuseWrite(`the start of ${actorId}`) : child)
         }
         const started = Effect.flatMap(message, (request) => startDirectly(engine, workflow, actorId, request))
         if (discard) return inTransactionOr(env, "start", start, Effect.asVoid(started))
@@ -196,13 +179,6 @@ const execute =
           Effect.flatMap((last) => resultOf(workflow, last))
         )
       }))
-
-/** Each attempt at an item may have another result, and the first one stays. So that signal gets no automatic key. */
-const withoutKey = <A>(call: Effect.Effect<A>): Effect.Effect<A> =>
-  Effect.flatMap(
-    Effect.serviceOption(CurrentOrigin),
-    (origin) => Option.isNone(origin) ? call : Effect.provideService(call, CurrentOrigin, keyless(origin.value))
-  )
 
 const deferredDone = (engine: Engine, options: Parameters<Methods["deferredDone"]>[0]): Effect.Effect<void> =>
   Effect.flatMap(Effect.zip(engine.ground.node, CompletedDeferred), ([{ env }, deferred]) =>
@@ -215,9 +191,8 @@ const deferredDone = (engine: Engine, options: Parameters<Methods["deferredDone"
       if (own !== undefined && !operations.isResult(own.run, exit)) return Effect.void
       const direct = Effect.flatMap(message, (signal) => {
         if (own !== undefined) return operations.complete(own, name, signal.exit)
-        const sent = ask(engine, actorId, signal)
         return Effect.flatMap(
-          isOfItem ? withoutKey(sent) : sent,
+          ask(engine, actorId, signal),
           (refusal) => refusal === null ? Effect.void : refusedSignal(actorId, name, refusal)
         )
       })

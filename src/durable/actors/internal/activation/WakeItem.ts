@@ -13,7 +13,7 @@ export class WakeItem extends Item {
   readonly call = undefined
   readonly trace = undefined
 
-  /** Each wake has another `id`, so the calls of its handler get other keys. */
+  /** Each wake has another `id`, and so is another piece of work. */
   constructor(private readonly actor: Actor, readonly message: records.Value, private readonly id: string) {
     super()
   }

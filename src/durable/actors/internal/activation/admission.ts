@@ -2,6 +2,7 @@
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { textOf } from "../errors.js"
 import { outOfTurn } from "../partition/Declines.js"
+import { holdsOf } from "../runtime/Holds.js"
 import { secondsOf } from "../runtime/Waits.js"
 import { hasRemoved } from "../schemas/manifests.js"
 import { readWithoutPayload } from "../schemas/taskMessages.js"
@@ -27,6 +28,9 @@ export const hangOf = ({ busySince, current, epoch, name }: Actor, waitMillis: n
 
 export const pausedDetail = ({ name }: Actor): string => `an operator has paused ${name}`
 
+export const kindOf = ({ type }: Actor, { message }: MailboxItem): string =>
+  `the handler of ${message!.tag} at ${type.name}`
+
 /** Returns why an item cannot begin, whatever its place in the mailbox. */
 export const obstacleTo = (actor: Admitting, item: MailboxItem): Admission | undefined => {
   const { epoch, key, problem, type } = actor
@@ -40,7 +44,9 @@ export const obstacleTo = (actor: Admitting, item: MailboxItem): Admission | und
   if (delivery !== undefined && !epoch.isNext(delivery) && epoch.env.controls?.isStranded(actor) !== true) {
     return refuse("Overloaded", outOfTurn)
   }
-  return item.admit?.(actor)
+  const holds = message === undefined || item.call !== undefined ? undefined : holdsOf(epoch.env)
+  const hold = holds?.isEmpty === false ? holds.causeOf(kindOf(actor, item), item.identity().name) : undefined
+  return hold === undefined ? item.admit?.(actor) : refuse("Unsupported", hold)
 }
 
 /** Returns what an item must wait for when it is the next to run. Features come last, so what they let pass does begin. */

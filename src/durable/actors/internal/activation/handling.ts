@@ -1,8 +1,8 @@
 /** Follows one attempt of an item to its end: through its waits, its timeout and its clean-up, to the reaction of the item. */
-import type * as Cause from "effect/Cause"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import { textOf } from "../errors.js"
+import { holdsOf, Misuse } from "../runtime/Holds.js"
 import { secondsOf } from "../runtime/Waits.js"
 import type { Attempts } from "../step/Attempts.js"
 import type { Stepper } from "../step/commit.js"
@@ -10,6 +10,7 @@ import { runIdOf } from "../step/Origin.js"
 import { Recording } from "../step/Recording.js"
 import { type Result, type Running, succeeded, summaryOf } from "../step/Result.js"
 import { isAbandoned, runWithin, type Timeout } from "../step/timeouts.js"
+import { kindOf } from "./admission.js"
 import type { Busy, Lifecycle } from "./Lifecycle.js"
 import type { Mailbox } from "./Mailbox.js"
 import type { Actor, MailboxItem } from "./types.js"
@@ -131,19 +132,22 @@ const reportCrash = ({ epoch, key, memory }: Handling, item: MailboxItem, cause:
   else epoch.step({ onCommitted: report })
 }
 
-/** A call that may only read is refused if its handler has crashed at the same refusal, or if it would become a dead letter. */
-const refusalOfWrite = (item: MailboxItem, result: Result): Result | undefined => {
-  if (result._tag !== "Crashed" && result._tag !== "Unheard") return undefined
-  const detail = item.call?.key?.obstacle?.()
-  if (detail === undefined) return undefined
-  const isRefused = result._tag === "Unheard" || item.source === "tell" || textOf(result.cause).includes(detail)
-  return isRefused ? { _tag: "Refused", reason: "KeyReused", detail } : undefined
+/** A handler that has made a refused call would do so again. Its caller is told, and any other message waits for other code. */
+const refuse = (actor: Handling, item: MailboxItem, misuse: Misuse): void => {
+  const { call } = item
+  // the caller of a read reports it
+  if (call?.body.isReadOnly !== true) reportCrash(actor, item, Cause.die(misuse))
+  const detail = call === undefined
+    ? holdsOf(actor.epoch.env)!.add(kindOf(actor, item), item.identity().name, misuse)
+    : `${tagOf(item)} for ${actor.name} crashed: ${misuse.message}`
+  item.onRefusal(actor, { _tag: "Refused", reason: call === undefined ? "Unsupported" : "Misuse", detail })
 }
 
 /** Lets the item react to the result of its attempt. */
-const settle = (actor: Handling, item: MailboxItem, given: Result): void => {
-  const { tasks } = actor.epoch.env
-  const result = refusalOfWrite(item, given) ?? given
+const settle = (actor: Handling, item: MailboxItem, result: Result): void => {
+  const { env, env: { tasks } } = actor.epoch
+  const defect = result._tag === "Crashed" ? Cause.squash(result.cause) : undefined
+  if (defect instanceof Misuse && holdsOf(env) !== undefined) return refuse(actor, item, defect)
   switch (result._tag) {
     case "Succeeded":
       actor.finish(item)

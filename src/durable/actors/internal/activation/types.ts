@@ -40,8 +40,6 @@ export interface CallKey {
   /** The row of the key, if that leaves a mark. */
   readonly lastingRow?: string | undefined
   readonly identity: Input["identity"]
-  /** Returns why the call may only read. That holds for the calls of its handler too. */
-  readonly obstacle?: (() => string | undefined) | undefined
   /** Makes a step store the key. `decoded` is given before a handler can change the message. */
   readonly begin: (draft: Draft, decoded: Tagged | undefined) => void
   /** Call it if the call ends without a step. */

@@ -20,7 +20,7 @@ import { fullDetail } from "../runtime/Capacity.js"
 import { Histogram } from "../runtime/Histogram.js"
 import { noteFailedCall } from "../step/journal.js"
 import type { Blocked } from "../step/Origin.js"
-import { checkRequest } from "./openTransactions.js"
+import { refusalOfRequest } from "./openTransactions.js"
 import { mayHideExecution } from "./receipts.js"
 
 type Result = Effect.Effect<records.Outcome, Refused | OutcomeUnknown>
@@ -113,7 +113,7 @@ export class Caller {
     return sequence * this.env.store.partitions + partition
   }
 
-  /** A refusal of the owner is a failure, and every other outcome a success. */
+  /** A refusal of the owner is a failure, except a `Misuse`, whose cause only the caller knows. */
   call(outgoing: OutgoingCall): Result {
     return this.env.controls?.call(outgoing.body, () => this.send({ ...outgoing, timeout: Infinity })) ??
       this.send(outgoing)
@@ -122,7 +122,8 @@ export class Caller {
   /** Like `call`, but no model check can hold it back. */
   send(outgoing: OutgoingCall): Result {
     return withFiber((fiber: AnyFiber) => {
-      checkRequest(fiber.context, outgoing.body)
+      const refusal = refusalOfRequest(fiber, outgoing.body)
+      if (refusal !== undefined) return refusal
       const asker = askerOf(fiber)
       const lease = this.env.tenant && leaseHeldBy(fiber)
       // `begin` resumes it with a result
@@ -266,7 +267,7 @@ export class Caller {
       waiting,
       Effect.suspend(() => {
         const outcome = records.outcome.decode(answer.outcome!)
-        if (outcome._tag !== "Refused") return Effect.succeed(outcome)
+        if (outcome._tag !== "Refused" || outcome.reason === "Misuse") return Effect.succeed(outcome)
         const { detail, reason } = outcome
         return this.failure(
           waiting,

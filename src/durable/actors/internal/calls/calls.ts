@@ -1,11 +1,10 @@
 /** Asks and tells: they encode a message, call its owner, and decode the outcome. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
-import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { isGeneratedKey } from "../../../../actor/declare/internal/generatedKeys.js"
-import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
+import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
 import * as Spans from "../../../../fibers/Spans.js"
@@ -17,18 +16,19 @@ import { assertListed } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
 import { ownCode } from "../runtime/ownCode.js"
+import { nameOf } from "../runtime/Waits.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
 import type { Kind } from "../schemas/manifests.js"
-import { isTaskType } from "../schemas/taskNames.js"
 import { maxNameLength } from "../settings.js"
 import type { Callee } from "../step/Callee.js"
-import { engineTypes } from "../step/FirstCallees.js"
-import { CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
+import { CurrentOrigin } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import { assertDurable } from "../virtual.js"
 import type { OutgoingCall } from "./Caller.js"
 import { awaitJoinedRows } from "./deliverWaiting.js"
-import { joinTell, mayOnlyRead } from "./openTransactions.js"
+import { fromWork, type Terms, unmarked } from "./fromWork.js"
+import { joinTell, mayOnlyRead, refusalOfWrite } from "./openTransactions.js"
+import { type CallOptions, checkOptions, keyIn, type Mode, saysHowOften } from "./options.js"
 import { Witness, witnessAsk } from "./Witness.js"
 
 /** An actor, as a node reaches it. */
@@ -37,21 +37,7 @@ export interface Target extends Callee {
   readonly id: string
 }
 
-/**
- * @since 0.3.0
- * @category models
- */
-export interface CallOptions {
-  /**
-   * Makes the call safe to repeat, from any node. The actor executes one message with this key, and answers the others
-   * like that one. After a day, a repetition that needs the answer is refused with `AnswerExpired`.
-   */
-  readonly key?: string | undefined
-  /** The user for whom `ask` or `execute` calls. The handler reads it as `self.caller`. Each user has keys of their own. */
-  readonly caller?: string | undefined
-  /** Defaults to the `timeout` of the layer. */
-  readonly timeout?: Duration.Input | undefined
-}
+export type { CallOptions, Mode }
 
 /** Throws unless the node has the type. */
 export const targetOf = (node: Node, given: Type<never>, id: string): Target => {
@@ -123,37 +109,16 @@ export const answerOf = ({ node, type }: Target, kind: Kind, value: records.Valu
       Effect.catchDefect((error) => Effect.die(new ResultUnreadable({ detail: textOf(error) })))
     )
 
-/** `execute` is an ask that needs no answer. `view` is one that only reads, and returns `Viewed`. */
-export type Mode = "ask" | "tell" | "execute" | "view"
-
 /** The answer of a view, and the number of the last event before it. */
 export interface Viewed {
   readonly number: number
   readonly view: unknown
 }
 
-/** Each user has keys of their own. */
-export const keyOfCaller = (caller: string, key: string): string => `\0${JSON.stringify([caller, key])}`
-
-export const checkOptions = (options: CallOptions | undefined, mode: Mode): void => {
-  const unknown = options &&
-    Object.keys(options).find((name) => name !== "key" && name !== "timeout" && name !== "caller")
-  if (unknown !== undefined) throw new TypeError(`a call has the options key, timeout and caller, and no ${unknown}`)
-  if (options?.caller !== undefined) {
-    if (typeof options.caller !== "string" || options.caller === ownCode && mode !== "view") {
-      throw new TypeError("a caller is a non-empty string")
-    }
-    if (mode === "tell") throw new TypeError("a tell has no caller, which its dead letter would lose: use execute")
-  }
-  if (options?.key !== undefined && (typeof options.key !== "string" || options.key === "")) {
-    throw new TypeError("a key is a non-empty string")
-  }
-}
-
 export const oversizeOf = (options: CallOptions | undefined): Effect.Effect<never, Refused> | undefined => {
-  const [key, caller] = [options?.key?.length ?? 0, options?.caller?.length ?? 0]
-  if (key > maxNameLength) return tooLarge("the key", key, maxNameLength, "characters")
-  return caller > maxNameLength ? tooLarge("the caller", caller, maxNameLength, "characters") : undefined
+  const name = options &&
+    (["key", "once", "caller"] as const).find((one) => (options[one]?.length ?? 0) > maxNameLength)
+  return name && tooLarge(`the ${name === "once" ? "name" : name}`, options[name]!.length, maxNameLength, "characters")
 }
 
 export const cutOff = (): Refused =>
@@ -166,6 +131,13 @@ const resultOf = (
   outcome: records.Outcome
 ): Effect.Effect<unknown, unknown> => {
   if (mode === "tell") return Effect.void
+  // the first call with a name counts, and another attempt may have made it with another class
+  const first = outcome._tag === "Failure" || (outcome._tag === "Success" && mode === "ask") ? outcome.value.tag : tag
+  if (first !== tag) {
+    const detail =
+      `its name has the answer to ${first}, which an earlier attempt has sent. Give ${tag} a name of its own`
+    return Effect.fail(new Refused({ reason: "KeyReused", detail }))
+  }
   if (outcome._tag === "View") {
     return Effect.map(answerOf(target, "success", outcome.value), (view): Viewed => ({ number: outcome.number, view }))
   }
@@ -178,10 +150,6 @@ const resultOf = (
   if (!target.type.has("success", tag)) return Effect.void
   return Effect.fail(new Refused({ reason: "KeyReused", detail: deadLetterOf(tag) }))
 }
-
-/** True if the message says itself which operation it is, so that its call is not compared with those of earlier attempts. */
-const namesItself = ({ node: { env }, subject, type: { name } }: Target, request: Tagged): boolean =>
-  subject === undefined && (engineTypes.has(name) || ("key" in request && request.key !== "" && isTaskType(env, name)))
 
 /** Returns `resultOf` for a call. A gateway may want to see the answer of an ask. */
 const witnessed = (
@@ -203,18 +171,38 @@ const witnessed = (
   }
 }
 
-/** A message outside of its Schema is a defect of the caller. A gateway gives the `origin` of its client's message. */
+/** How a refusal names a call, and the line that makes it with some options. */
+export interface Wording {
+  readonly title: string
+  readonly line: (options: string) => string
+  readonly keyName?: string
+}
+
+interface Extras {
+  /** A gateway gives the `origin` of its client's message. */
+  readonly outsideOrigin?: string | undefined
+  /** Set if users make this call through another function. */
+  readonly wording?: Wording | undefined
+  /** What the user has passed to that function in place of the message. */
+  readonly given?: unknown
+}
+
+const wordingOf = ({ id, type }: Target, tag: string, mode: Mode): Wording => ({
+  title: `${tag} for ${nameOf(type.name, id)}`,
+  line: (options) => `DurableActor.${mode}(ref, new ${tag}(...), ${options})`
+})
+
+/** A message outside of its Schema is a defect of the caller. */
 export const call = (
   target: Target,
   request: Tagged,
   mode: Mode,
-  options: CallOptions | undefined,
-  outsideOrigin?: string,
-  isWrapped = false
+  options: CallOptions = {},
+  { given: passed = request, outsideOrigin, wording }: Extras = {}
 ): Effect.Effect<unknown, unknown> =>
   withFiber((fiber): Effect.Effect<unknown, unknown> => {
-    const { id, node: { env: { releases, settings } }, partition, type } = target
-    const [tag, given, caller, isAsk] = [request._tag, options?.key, options?.caller, mode !== "tell"]
+    const { id, key: callee, node: { env, env: { releases, settings, tasks } }, partition, type } = target
+    const [tag, given, { caller }, isAsk] = [request._tag, keyIn(options), options, mode !== "tell"]
     checkOptions(options, mode)
     if (mode === "ask" && !type.has("success", tag) && type.has("message", tag)) {
       throw new TypeError(`${tag} has no answer: use tell`)
@@ -225,113 +213,85 @@ export const call = (
     if (id.length > maxNameLength) return tooLarge("the id", id.length, maxNameLength, "characters")
     const oversize = oversizeOf(options)
     if (oversize !== undefined) return oversize
-    const timeout = options?.timeout === undefined ? settings.timeout : clampedMillis(options.timeout)
+    const timeout = options.timeout === undefined ? settings.timeout : clampedMillis(options.timeout)
     const context = fiber.context
     const current = Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
     if (current?.isCutOff === true) return Effect.fail(cutOff())
-    const origin = current?.isEnded === false ? current : undefined
-    if (origin?.isInTransaction === true) {
+    const work = current?.isEnded === false ? current : undefined
+    if (work?.isInTransaction === true) {
       throw new Error(
         `a part of a transaction cannot call ${type.name}, because an abort could not undo that call. Make ${tag} a ` +
           "part of the transaction, or use self.send"
       )
     }
-    if (mode === "tell" && mayOnlyRead(context)) return joinTell(target.node.env, type, id, request, given)
-    if (origin?.job?.around !== undefined && !isWrapped) {
-      const once = call(target, request, mode, options, outsideOrigin, true)
-      const first = given === undefined ? origin.noteCall(target) : undefined
-      return origin.job.around(once, [type], options?.timeout !== undefined, first)
-    }
+    const isBarred = mayOnlyRead(fiber)
+    if (mode === "tell" && isBarred) return joinTell(env, type, id, request, options)
     // a forked fiber may call its own actor, and is then served after the step
-    const isOwn = origin?.isOwnActor(target) === true
-    if (isOwn && origin.isHandler(fiber)) {
+    const origin = work?.isOwnActor(target) === true ? undefined : work
+    if (origin !== work && work!.isHandler(fiber)) {
       throw new Error(`${type.name} would wait for itself. Use self.send instead`)
     }
-    const derived = isOwn ? undefined : origin?.keyFor(target, message, timeout, given !== undefined)
-    const text = given === undefined
-      ? derived?.text
-      : caller === undefined
-      ? given
-      : keyOfCaller(caller, given)
-    const key = text === undefined
-      ? undefined
-      : {
-        text,
-        isDerived: given === undefined,
-        layout: type.layoutOf(tag),
-        stable: given === undefined ? derived?.stable : undefined,
-        minLifetime: isOwn ? undefined : origin?.minKeyLifetime,
-        isGenerated: (given !== undefined && isGeneratedKey(given)) || undefined
-      }
+
+    const isUnmarked = origin !== undefined && !saysHowOften(options)
+    const named = () => wording ?? wordingOf(target, tag, mode)
+    const refuseUnmarked = () => origin!.refuse(unmarked(named().title, named().line, named().keyName))
+    // only a call with an answer can be a read
+    if (isUnmarked && !isBarred && (mode === "tell" || mode === "execute")) return refuseUnmarked()
+    const onMisuse = (detail: string) => {
+      if (isUnmarked && !isBarred) return refuseUnmarked()
+      const cause = isBarred ? refusalOfWrite(fiber, named().title) : detail
+      if (work !== undefined) return work.refuse(cause)
+      return Effect.fail(isAsk ? new StepFailed({ detail: cause }) : new Refused({ reason: "Unsupported", detail }))
+    }
+
     const span = settings.tracing ? Spans.realSpan(fiber.cache.span) : undefined
-    const trace = span && Spans.toTrace(span)
-    const bodyWith = (key: records.Key | undefined) =>
-      records.body.encode({
+    const blocked = current?.blockedBy(fiber, isAsk)
+    const result = witnessed(context, target, request, message, mode, caller)
+    const send = ({ former, minLifetime, text = given }: Terms, onAnswer?: (outcome: records.Outcome) => void) => {
+      const isGenerated = (given !== undefined && isGeneratedKey(given)) || undefined
+      const body = records.body.encode({
         _tag: "Message",
         type: type.name,
         id,
         message: releases.forAll(type, message),
         isAsk,
-        key,
-        trace,
-        origin: isOwn ? undefined : outsideOrigin ?? origin?.ofCalls,
+        key: text === undefined
+          ? undefined
+          : { text, isDerived: given === undefined, layout: type.layoutOf(tag), minLifetime, isGenerated, former },
+        trace: span && Spans.toTrace(span),
+        origin: origin === work ? outsideOrigin ?? origin?.ofCalls : undefined,
         caller,
         isView: mode === "view" || undefined,
-        isReadOnly: mayOnlyRead(context) || undefined
+        isReadOnly: isBarred || isUnmarked || undefined
       })
-    const blocked = current?.blockedBy(fiber, isAsk)
-    const result = witnessed(context, target, request, message, mode, caller)
-    // a handler joins no rows, and those that it waited for might need its actor
-    const rows = origin?.isOfStep === true ? undefined : awaitJoinedRows(target, fiber, timeout)
-    if (origin === undefined || derived === undefined) {
-      const body = bodyWith(key)
-      const sent = exchange(target, mode, { partition, callee: target.key, body, timeout, blocked })
-      return Effect.flatMap(rows === undefined ? sent : Effect.andThen(rows, sent), result)
+      // a handler joins no rows, and those that it waited for might need its actor
+      const rows = work?.isOfStep === true ? undefined : awaitJoinedRows(target, fiber, timeout)
+      const deadline = tasks.now() + timeout
+      const sent = origin === undefined
+        ? exchange(target, mode, { partition, callee, body, timeout, blocked })
+        : Effect.flatMap(origin.gate(target, deadline, blocked), () =>
+          exchange(target, mode, {
+            partition,
+            callee,
+            from: origin.actorKey,
+            body,
+            timeout: deadline - tasks.now(),
+            blocked
+          }))
+      return Effect.flatMap(rows === undefined ? sent : Effect.andThen(rows, sent), (outcome) => {
+        onAnswer?.(outcome)
+        return outcome._tag === "Refused" ? onMisuse(outcome.detail) : result(outcome)
+      })
     }
-    const keyed = { target, request, mode, key: key!, timeout, blocked, bodyWith, rows }
-    return Effect.flatMap(exchangeFrom(origin, derived, fiber, keyed), result)
+    if (origin === undefined) return send({})
+    const former = origin.formerKey(target, tag)
+    if (isUnmarked) {
+      const read = Effect.suspend(() => send({}))
+      return origin.job?.around?.(read, [type], options) ?? read
+    }
+    const change = { callee: target, types: [type], title: named().title, message: passed, options, timeout, former }
+    return fromWork(origin, fiber, change, send)
   })
-
-/** A call of a step or a job, which always has a key. */
-interface KeyedCall extends Pick<OutgoingCall, "blocked" | "timeout"> {
-  readonly target: Target
-  readonly request: Tagged
-  readonly mode: Mode
-  readonly key: records.Key
-  readonly bodyWith: (key: records.Key) => Uint8Array
-  /** Waits for the rows of the SQL inbox that it must follow. */
-  readonly rows: Effect.Effect<void, Refused> | undefined
-}
-
-/** Makes a call in its turn, and tells its origin what has become of its automatic key. */
-const exchangeFrom = (origin: Origin, derived: DerivedKey, fiber: AnyFiber, keyed: KeyedCall) => {
-  const { blocked, bodyWith, key, mode, request, rows, target, timeout } = keyed
-  const { key: callee, node: { env: { tasks } }, partition } = target
-  const deadline = tasks.now() + timeout
-  let isFirst = true
-  const send = (fields?: Partial<records.Key>) => {
-    // a call that has waited for others is sent anew
-    const left = isFirst ? deadline - tasks.now() : timeout
-    isFirst = false
-    const body = bodyWith({ ...key, ...fields })
-    return exchange(target, mode, { partition, callee, from: origin.actorKey, body, timeout: left, blocked })
-  }
-  const isCompared = key.isDerived && !namesItself(target, request)
-  // the answer about a task or an item says only what the call has done, so no later call can outdate it
-  const needsAnswer = mode === "ask" && target.subject === undefined
-  const gate = origin.gate(derived, deadline, blocked)
-  return (rows === undefined ? gate : Effect.andThen(rows, gate)).pipe(
-    Effect.flatMap(() => isCompared ? origin.send(derived, { fiber, needsAnswer, timeout }, send) : send()),
-    Effect.onExit((exit) =>
-      Effect.sync(() => {
-        if (exit._tag === "Failure" || exit.value._tag === "Crashed") origin.reuse(derived)
-        else origin.settle(derived, exit.value)
-        const error = exit._tag === "Failure" && key.isDerived ? Cause.squash(exit.cause) : undefined
-        if (error instanceof Refused && error.reason === "KeyReused") origin.isLastKeyReused = true
-      })
-    )
-  )
-}
 
 /**
  * An event and its number. Each actor numbers its events 1, 2, 3 and so on. After a restore from a backup the numbers

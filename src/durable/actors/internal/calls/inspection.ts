@@ -11,7 +11,7 @@ import type { Node } from "../node.js"
 import type { Environment } from "../partition/Environment.js"
 import { jsonText } from "../partition/json.js"
 import { mayBeCancelled } from "../rows/format4Tripwires.js"
-import { isMigrated, jobNotePrefix } from "../rows/jobNotes.js"
+import { jobNotePrefix } from "../rows/jobNotes.js"
 import { forcePrefix, hasSender, keyOfNote, standingOf } from "../rows/orderNotes.js"
 import * as records from "../rows/records.js"
 import { type Address, addressOf, part, timeOf, timeOfReminder } from "../rows/rowKeys.js"
@@ -146,7 +146,7 @@ export const orderOf = (
   key: string,
   letter: records.DeadLetterRow
 ) => {
-  const { membership, store, types } = env
+  const { membership, store } = env
   const noteKey = letter.isJob ? jobNotePrefix + letter.origin : keyOfNote(letter.origin)
   const read = letter.isJob || hasSender(key, letter)
     ? store.get([{ table: "counters", partition, key: noteKey }])
@@ -155,7 +155,7 @@ export const orderOf = (
     if (letter.isJob) {
       const [note] = readable(() => value && records.jobNoteRow.decode(value))
       const needsForce = note?.letter?.key === key &&
-        (mayBeCancelled(note.letter, notes) || note.formats.some((one) => isMigrated(types, one)))
+        (mayBeCancelled(note.letter, notes) || note.formats.length > 0)
       return { sender: undefined, passedBy: [], needsForce: needsForce || hasExpiredKeys(env, key) }
     }
     const [note] = readable(() => value && records.orderRow.decode(value))

@@ -6,54 +6,57 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
-import { withFiber } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { isOpen } from "../../../../fibers/OpenTransactions.js"
 import { heldBy } from "../../../../services/internal/heldLocks.js"
 import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
-import { CurrentOrigin, StartedIn } from "../step/Origin.js"
-import { readOnlyRefusal, refusalUnderLock } from "../step/readOnly.js"
+import { Misuse } from "../runtime/Holds.js"
+import { CurrentOrigin, type Origin, StartedIn } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import { inboxOf, InReceipt, type JoinedRow } from "./Inbox.js"
 import { noteJoinedRow } from "./joinedRows.js"
+import type { CallOptions } from "./options.js"
 
-/** These rules must not fail a job or an execution that has begun without them. */
-const isExempt = (context: Context.Context<never>): boolean =>
-  Option.exists(Context.getOption(context, CurrentOrigin), (origin) => origin.hasEarlierRules)
+const heldLock = (fiber: AnyFiber): string | undefined => heldBy(fiber).find(({ isTerm }) => isTerm !== true)?.name
 
-/** The rows that such work joins if it can. It makes all other calls directly. */
-const joinedByExempt: ReadonlySet<string> = new Set(["addTask", "start"])
+const workOf = ({ context }: AnyFiber): Origin | undefined =>
+  Option.getOrUndefined(Option.filter(Context.getOption(context, CurrentOrigin), ({ isEnded }) => !isEnded))
 
-const heldLock = (): string | undefined => {
-  const fiber = Fiber.getCurrent()
-  return fiber && heldBy(fiber).find(({ isTerm }) => isTerm !== true)?.name
-}
-
-const isInReadOnlyStep = (context: Context.Context<never>): boolean =>
-  Option.exists(Context.getOption(context, StartedIn), (step) => step.isReadOnly)
-
-/** True inside a SQL transaction or a lock, and in the handler of a call that comes from one. */
-export const mayOnlyRead = (context: Context.Context<never>): boolean =>
-  (isOpen(context) || isInReadOnlyStep(context) || heldLock() !== undefined) && !isExempt(context)
-
-const refusal = (what: string, remedy: string): Error => {
-  const context = Fiber.getCurrent()!.context // a fiber calls
-  if (isOpen(context)) {
-    return new Error(`${what} is refused inside a SQL transaction, because a rollback would not undo it. ${remedy}`)
-  }
-  const lock = heldLock()
-  return lock === undefined ? readOnlyRefusal(what) : refusalUnderLock(what, lock)
-}
+/** True inside a SQL transaction or a lock, and in the handler of a call that may only read. */
+export const mayOnlyRead = (fiber: AnyFiber): boolean =>
+  isOpen(fiber.context) || Option.exists(Context.getOption(fiber.context, StartedIn), (step) => step.isReadOnly) ||
+  heldLock(fiber) !== undefined
 
 const moveOut = "Move the call out of the transaction"
 
-/** The error of a call that would change something, and that no row of the inbox can replace. */
-export const refusedWrite = (what: string): Error =>
-  refusal(what, `${moveOut}, or use SqlInbox.send, which takes effect with the commit`)
+/** Returns why a call that would change something is refused, where it may only read. `remedy` is for a SQL transaction. */
+export const refusalOfWrite = (
+  fiber: AnyFiber,
+  what: string,
+  remedy = `${moveOut}, or use SqlInbox.send, which takes effect with the commit`
+): string => {
+  if (isOpen(fiber.context)) {
+    return `${what} is refused inside a SQL transaction, because a rollback would not undo it. ${remedy}`
+  }
+  const lock = heldLock(fiber)
+  return lock === undefined
+    ? `${what} is refused, because the call of this handler may only read`
+    : `${what} is refused under the lock ${
+      JSON.stringify(lock)
+    }, because the lock may be lost before it takes effect. ` +
+      "An actor needs no lock: move the call out of it, or wrap the call in DistributedLock.unfenced"
+}
+
+/** Dies of that refusal, and holds the running work. */
+export const refuseWrite = (what: string, remedy?: string): Effect.Effect<never> =>
+  withFiber((fiber) => {
+    const message = refusalOfWrite(fiber, what, remedy)
+    return workOf(fiber)?.refuse(message) ?? Effect.die(new Misuse({ message }))
+  })
 
 export interface Joining {
   readonly type: Type<never>
@@ -62,35 +65,32 @@ export interface Joining {
   readonly title: string
   /** The function of `SqlInbox` that adds the same row. */
   readonly explicit: string
-  /** True if a repetition would take effect again, unless the call has a key. */
-  readonly needsKey?: boolean
+  /** Given if a repetition would take effect again. */
+  readonly options?: ReadonlyArray<CallOptions>
 }
 
 /** Runs `direct` outside of a transaction. Inside one it adds the rows to the inbox, or dies with the remedy. */
 export const joinOr = <A, E>(
   env: Environment,
-  { explicit, needsKey = false, rows, title, type }: Joining,
+  { explicit, options = [], rows, title, type }: Joining,
   direct: Effect.Effect<A, E>
 ): Effect.Effect<A | void, E> =>
-  Effect.flatMap(Effect.context<never>(), (context): Effect.Effect<A | void, E> => {
-    if (!mayOnlyRead(context)) {
-      const inbox = isOpen(context) && joinedByExempt.has(explicit) ? inboxOf(env) : undefined
-      if (inbox === undefined) return direct
-      return Effect.flatMap(
-        inbox.join(env, type, rows),
-        (isJoined): Effect.Effect<A | void, E> => isJoined ? Effect.void : direct
+  withFiber((fiber): Effect.Effect<A | void, E> => {
+    if (!mayOnlyRead(fiber)) return direct
+    const refuse = (remedy: string) => refuseWrite(title, remedy)
+    if (!isOpen(fiber.context)) return refuse(moveOut)
+    if (options.some(({ key }) => key !== undefined)) {
+      return refuse(
+        `A row of the SQL inbox has no idempotency key. ${moveOut}, or let a unique column stand for the key`
       )
     }
 
-    const refuse = (remedy: string) => Effect.die(refusal(title, remedy))
-    if (!isOpen(context)) return refuse(moveOut)
-
-    // a row has no idempotency key, so only a receipt keeps a retried job or step from adding it again
-    const hasAutomaticKeys = Option.exists(Context.getOption(context, CurrentOrigin), (origin) => !origin.isEnded)
-    if (needsKey && hasAutomaticKeys && Option.isNone(Context.getOption(context, InReceipt))) {
+    // only a receipt keeps a retried job or step from adding a row again
+    const isRepeatable = workOf(fiber) !== undefined && Option.isNone(Context.getOption(fiber.context, InReceipt))
+    if (isRepeatable && options.some(({ eachAttempt }) => eachAttempt === undefined)) {
       return refuse(
-        `This code may be retried, so make the transaction with SqlInbox.once, or use SqlInbox.${explicit}, which ` +
-          "takes effect with each commit"
+        "This code may run again, so make the transaction with SqlInbox.once. To take effect with each commit, " +
+          `give the call { eachAttempt: true }, or use SqlInbox.${explicit}`
       )
     }
 
@@ -102,30 +102,48 @@ export const joinOr = <A, E>(
     )
   })
 
-/** Adds a tell to the open transaction. A row could not keep the promise of a `key`. */
+/** Like `joinOr`. In a handler, the rows become sends of its step. */
+export const sendOr = <A, E>(
+  env: Environment,
+  joining: Joining,
+  direct: Effect.Effect<A, E>
+): Effect.Effect<A | void, E> =>
+  withFiber((fiber): Effect.Effect<A | void, E> => {
+    const { options, rows, title, type } = joining
+    const work = workOf(fiber)
+    const step = work?.step
+    if (step === undefined || isOpen(fiber.context)) return joinOr(env, joining, direct)
+    if (options?.some(({ key }) => key !== undefined) === true) {
+      return work!.refuse(
+        `${title} commits with the step of its handler, and takes no idempotency key. Keep that in the state`
+      )
+    }
+    return Effect.map(rows, (all) => all.forEach(({ id, message }) => step.send(type, id, message)))
+  })
+
+/** Adds a tell to the open transaction. */
 export const joinTell = (
   env: Environment,
   type: Type<never>,
   id: string,
   message: Tagged,
-  key: string | undefined
+  options: CallOptions
 ): Effect.Effect<void> => {
   const title = `the tell of ${message._tag} to ${type.name}`
-  if (key !== undefined) return Effect.die(refusedWrite(`${title}, which has a key,`))
-  const row = { type, rows: Effect.succeed([{ id, message }]), title, explicit: "send", needsKey: true }
+  const row = { type, rows: Effect.succeed([{ id, message }]), title, explicit: "send", options: [options] }
   const note = withFiber((fiber) => Effect.sync(() => noteJoinedRow(env, actorKey(type.name, id), fiber)))
   return Effect.andThen(joinOr(env, row, Effect.void), note)
 }
 
 const readingActions: ReadonlyArray<records.BodyOf<"Operate">["action"]> = ["report", "describe", "deliver"]
 
-/** Throws if a request is a transaction of actors or a change by an operator, and the running fiber may only read. */
-export const checkRequest = (context: Context.Context<never>, request: Uint8Array): void => {
-  if (!mayOnlyRead(context)) return
+/** Returns the refusal of a transaction of actors or of a change by an operator, if the running fiber may only read. */
+export const refusalOfRequest = (fiber: AnyFiber, request: Uint8Array): Effect.Effect<never> | undefined => {
+  if (!mayOnlyRead(fiber)) return undefined
   const body = records.body.decode(request)
-  if (body._tag === "Begin") throw refusal("a transaction of actors", moveOut)
+  if (body._tag === "Begin") return refuseWrite("a transaction of actors", moveOut)
   const isChange = body._tag === "Operate"
     ? !readingActions.includes(body.action)
     : body._tag === "Remove" || body._tag === "Discard"
-  if (isChange) throw refusal("a change by an operator", moveOut)
+  return isChange ? refuseWrite("a change by an operator", moveOut) : undefined
 }

@@ -10,21 +10,17 @@ import type { Host } from "../Feature.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import type { Send } from "../partition/Epoch.js"
 import type { Suspects } from "../quarantine/Suspects.js"
-import type { FirstCallee } from "../rows/callRecords.js"
 import { jobNotePrefix } from "../rows/jobNotes.js"
-import type { Value, Work } from "../rows/records.js"
-import type { ActorType } from "../schemas/ActorType.js"
+import type { Work } from "../rows/records.js"
 import type { Callee } from "../step/Callee.js"
 import type { Gated } from "../step/gate.js"
 import { jobRecordOf } from "../step/journal.js"
 import { Origin, type RunningJob } from "../step/Origin.js"
-import { isDivergence, isOmission, Omission } from "../step/Repetitions.js"
 import { isAbandoned, runWithin, TimedOut } from "../step/timeouts.js"
-import { attempt, Hopeless, Parked } from "./attempts.js"
-import { callsByContent, contentIn, gateAtOwner, isUncounted, type KeyUse } from "./callKeys.js"
+import { attempt, Parked } from "./attempts.js"
+import { gateAtOwner, mayHaveCalledByPosition } from "./callKeys.js"
 import { Elements, type Forward } from "./Elements.js"
 import { type Diagnosis, type Job, labelOf, subjectOf } from "./Job.js"
-import { formatsOfCall } from "./migrations.js"
 
 export type Outcome = Exit.Exit<ReadonlyArray<Send>, unknown>
 
@@ -32,15 +28,11 @@ export type Outcome = Exit.Exit<ReadonlyArray<Send>, unknown>
 export interface Remote {
   readonly gate: (
     call: Pick<Gated, "callee" | "deadline">,
-    use: KeyUse
+    hasOwnKeys: boolean
   ) => Effect.Effect<void, Refused>
   readonly forward: Forward
   onEnd(outcome: Outcome): void
 }
-
-const remedy =
-  "It got the keys of its calls by their position, as in Synod 0.4.0, so no further attempt can succeed. " +
-  "Run it again as a new job, or give its calls keys of your own"
 
 export class Attempt implements RunningJob {
   readonly origin: Origin
@@ -57,10 +49,7 @@ export class Attempt implements RunningJob {
   onHandover: (() => void) | undefined = undefined
   /** A handler that knows what fails or takes long inside it sets this. */
   diagnose?: () => Diagnosis | undefined
-  readonly failures: number
-  readonly isUncounted: boolean
-  readonly mayOmit: boolean
-  private readonly isByContent: boolean
+  readonly mayHaveCalledByPosition: boolean
   /** Set if its handler has returned a Stream. */
   private elements: Elements | undefined = undefined
 
@@ -70,11 +59,7 @@ export class Attempt implements RunningJob {
     private readonly onEnd: (outcome: Outcome) => void
   ) {
     this.since = job.epoch.env.tasks.now()
-    this.failures = job.failures?.count ?? 0
-    this.isUncounted = isUncounted(job.row.key)
-    // a retried dead letter has its cause as the last error
-    this.mayOmit = isOmission("job", job.lastError ?? "")
-    this.isByContent = callsByContent(job)
+    this.mayHaveCalledByPosition = mayHaveCalledByPosition(job)
     this.origin = new Origin(job.epoch, job.actorKey, () => ({ name: job.row.key }), undefined, this)
   }
 
@@ -82,27 +67,16 @@ export class Attempt implements RunningJob {
     return { partition: this.job.epoch.partition, job: jobNotePrefix + this.job.row.key }
   }
 
-  contentOf(type: ActorType, message: Value): string | undefined {
-    return this.isByContent ? contentIn(this.job, type, message) : undefined
-  }
-
-  firstCallees(): Job["firstCallees"] {
-    return this.job.firstCallees
-  }
-
-  gate(
-    callee: Callee,
-    deadline: number,
-    isByContent: boolean,
-    firstCallee?: FirstCallee
-  ): Effect.Effect<void, Refused> {
+  gate(callee: Callee, deadline: number): Effect.Effect<void, Refused> {
     const call = { callee, deadline }
-    const formats = isByContent ? formatsOfCall(this.job, callee.type) : []
-    const use = { formats, firstCallee, hasOwnKeys: this.origin.hasOwnKeys }
+    const { hasOwnKeys } = this.origin
     // the partition may move while the call waits
     return Effect.suspend(() =>
-      this.remote?.gate(call, use) ??
-        Effect.catch(gateAtOwner(this.job, call, use), (error) => this.remote?.gate(call, use) ?? Effect.fail(error))
+      this.remote?.gate(call, hasOwnKeys) ??
+        Effect.catch(
+          gateAtOwner(this.job, call, hasOwnKeys),
+          (error) => this.remote?.gate(call, hasOwnKeys) ?? Effect.fail(error)
+        )
     )
   }
 
@@ -181,18 +155,7 @@ export class Attempt implements RunningJob {
         ? jobRecordOf(env, row, "succeeded", { sends: exit.value })
         : { ...jobRecordOf(env, row, "failed", { detail: briefOf(exit.cause) }), cause: exit.cause }
     )
-    const message = exit._tag === "Failure" ? this.whyHopeless(exit.cause) : undefined
-    this.onEnd(message === undefined ? exit : Exit.fail(new Hopeless({ message })))
-  }
-
-  /** Returns the text of a failure if the calls of each further attempt would be refused too. */
-  private whyHopeless(cause: Cause.Cause<unknown>): string | undefined {
-    if (!this.isByContent) return this.origin.isLastKeyReused ? `${briefOf(cause)}. ${remedy}` : undefined
-    if (this.origin.repetitions === undefined) return undefined
-    const error = Cause.squash(cause)
-    if (error instanceof Omission) return error.causeFor("job")
-    const text = textOf(cause)
-    return isDivergence(text) ? text : undefined
+    this.onEnd(exit)
   }
 
   /** Calls a function when the handler has returned. One that was abandoned at its timeout may still use the other system. */

@@ -7,7 +7,6 @@ import type { Environment } from "../partition/Environment.js"
 import type { Delivery, Row, Send } from "../partition/Epoch.js"
 import { jobRecordOf } from "../step/journal.js"
 import { chargeOfResult, type Outbox } from "../step/Outbox.js"
-import { isOmission } from "../step/Repetitions.js"
 import { stamped, usedKeys } from "../step/UsedKeys.js"
 import { lastMessage, noMessage, noticeOf } from "./attempts.js"
 import { fetchFormats } from "./formats.js"
@@ -44,7 +43,7 @@ export class Endings {
     counters.jobsGivenUp++
     const cause = text.slice(0, settings.maxStepBytes / 16)
     // such a job has done its work, so `onGiveUp` must not tell its actor the opposite
-    const hasSucceeded = text.includes(noMessage) || isOmission("job", text)
+    const hasSucceeded = text.includes(noMessage)
     const notice = noticeOf(job)
     const hasLastMessage = (job.options?.onGiveUp ?? notice) !== undefined && !hasSucceeded
     whileWaiting(job, hasLastMessage ? lastMessage(job, cause) : Effect.fail("none"), (exit) => {

@@ -37,8 +37,6 @@ export interface Job extends Attempted, Placed {
   /** Why it cannot go on although no attempt has failed, and since which monotonic time. */
   obstacle?: { readonly text: string; readonly since: number } | undefined
   formats: records.JobNote["formats"]
-  firstCallees: records.JobNote["firstCallees"]
-  readonly generation: number
   ownKeys: records.JobNote["ownKeys"]
   /** The ticket of the step that has last written its notes, or 0 for an earlier owner's. Undefined if it has none. */
   notedAt: number | undefined

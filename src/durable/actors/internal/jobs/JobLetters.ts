@@ -1,5 +1,5 @@
 /**
- * What the dead letters of jobs keep beside their rows, in one partition: the name of the job, and how it has called. A step
+ * What the dead letters of jobs keep beside their rows, in one partition: the name of the job, and its `formats`. A step
  * that cancels a name must find its dead letter without a search of the store, so the owner has these notes in memory.
  */
 import { type Epoch, removal, type Row } from "../partition/Epoch.js"
@@ -9,9 +9,7 @@ import type * as records from "../rows/records.js"
 import { type Job, nameIn } from "./Job.js"
 import { blankNote, noteRow } from "./notes.js"
 
-export interface Letter
-  extends NonNullable<records.JobNote["letter"]>, Pick<records.JobNote, "firstCallees" | "formats" | "generation">
-{
+export interface Letter extends NonNullable<records.JobNote["letter"]>, Pick<records.JobNote, "formats"> {
   readonly jobKey: string
   /** True if another owner has made it. */
   readonly isInherited?: boolean
@@ -70,11 +68,11 @@ export class JobLetters {
   }
 
   /** A job becomes the dead letter with this key. Returns the writes for the same step. */
-  keep({ actorKey, firstCallees, formats, generation, key: rowKey, row }: Job, key: string): ReadonlyArray<Row> {
+  keep({ actorKey, formats, key: rowKey, row }: Job, key: string): ReadonlyArray<Row> {
     const letter = { key, actorKey, name: nameIn(rowKey), tripwire: ownTripwire }
     if (letter.name === undefined && formats.length === 0) return []
-    this.add({ ...letter, formats, firstCallees, generation, jobKey: row.key })
-    return [noteRow(row.key, { ...blankNote, formats, firstCallees, generation, letter })]
+    this.add({ ...letter, formats, jobKey: row.key })
+    return [noteRow(row.key, { ...blankNote, formats, letter })]
   }
 
   /** Returns the writes that delete a dead letter with its note. */

@@ -10,16 +10,18 @@ import { Continuations } from "../partition/Continuations.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { quarantined, type Suspects } from "../quarantine/Suspects.js"
+import { holdsOf, Misuse } from "../runtime/Holds.js"
 import type { Runnable } from "../runtime/Scheduler.js"
+import { isTaskType } from "../schemas/taskNames.js"
 import type { Outbox } from "../step/Outbox.js"
 import { expiryDetail } from "../step/UsedKeys.js"
 import { Attempt, noteFailure, type Outcome } from "./Attempt.js"
 import { isHopeless, nextDelay, Parked, Unreadable, withFailure } from "./attempts.js"
+import { formerCalls } from "./callKeys.js"
 import { Endings } from "./Endings.js"
 import { fetchFormats } from "./formats.js"
 import { awaitsVerdict, type Job, lookAgainMillis, noteObstacle, restOf, subjectOf, whileWaiting } from "./Job.js"
 import { JobTable } from "./JobTable.js"
-import { migrationSince, missingMigration } from "./migrations.js"
 import { storeNotes } from "./notes.js"
 import { type Failure, failureOf, streakAfter } from "./retrySchedule.js"
 import { Shelf } from "./Shelf.js"
@@ -37,6 +39,9 @@ interface Services {
 const unreadableMillis = 5_000
 /** A job whose Schemas the store has failed to deliver asks for them again after this time. */
 const refetchMillis = 1_000
+
+const kindOf = ({ epoch, row: { job, type } }: Job): string =>
+  isTaskType(epoch.env, type) ? `the task ${type}` : `the job ${job.tag} of ${type}`
 
 export class JobRunner extends JobTable implements Runnable {
   readonly group = ""
@@ -153,7 +158,7 @@ export class JobRunner extends JobTable implements Runnable {
           this.offerAfter(job, refetchMillis)
         }, release)
       }
-      if (this.stopsForKeys(job)) return release()
+      if (this.stopsForCalls(job)) return release()
       const verdict = suspect === undefined ? "run" : suspects.admit(suspect, "job", subjectOf(job), begin)
       if (verdict === "wait") return void epoch.onClose.add(release)
       epoch.onClose.delete(release)
@@ -167,15 +172,16 @@ export class JobRunner extends JobTable implements Runnable {
     this.env.tasks.guard(begin, job.epoch)
   }
 
-  /** Returns true if the job must make no attempt, because its earlier calls might not be recognized. */
-  private stopsForKeys(job: Job): boolean {
-    const missing = missingMigration(job)
+  /** Returns true if the job must make no attempt, because it is held, or its earlier calls might not be recognized. */
+  private stopsForCalls(job: Job): boolean {
+    const holds = holdsOf(this.env)
+    const hold = holds?.isEmpty === false ? holds.causeOf(kindOf(job), job.row.key) : undefined
     const isLate = job.ownKeys?.isEnforced === true && this.env.time.now() > job.ownKeys.trustedUntil
-    const reason = missing ?? migrationSince(this.env, job.formats) ??
+    const reason = hold ?? formerCalls(job.formats) ??
       (isLate ? `its retry was stopped, because ${expiryDetail(job.row.job.tag, true)}` : undefined)
     if (reason === undefined) return false
     this.suspects.clear(job.suspect)
-    if (missing === undefined) this.endings.leaveToOperator(job, reason)
+    if (hold === undefined) this.endings.leaveToOperator(job, reason)
     else this.awaitRelease(job, reason)
     return true
   }
@@ -226,6 +232,10 @@ export class JobRunner extends JobTable implements Runnable {
     if (error instanceof Unreadable && error.isLost) return this.endings.giveUp(job, error.message)
     this.suspects.clear(job.suspect)
     if (error instanceof Unreadable) return this.awaitRelease(job, error.message)
+    if (error instanceof Misuse && job.slot === undefined) {
+      this.env.tasks.crashed(job.actorKey, `${subjectOf(job)} is held until a release corrects it`, cause)
+      return this.awaitRelease(job, holdsOf(this.env)?.add(kindOf(job), job.row.key, error) ?? error.message)
+    }
     noteFailure(job, cause)
     if (isHopeless(cause)) return this.endings.giveUp(job, textOf(cause))
     whileWaiting(

@@ -102,10 +102,10 @@ export class JobTable implements BacklogSource {
       this.insert(epoch, [key, row], notes.get(row.key), epoch.inheritance.isUnclean)
       notes.delete(row.key)
     }
-    for (const [jobKey, { firstCallees, formats, generation, letter }] of notes) {
+    for (const [jobKey, { formats, letter }] of notes) {
       // a stored note may have outlasted its job
       if (letter === undefined) epoch.step({ writes: [noteRow(jobKey, undefined)] })
-      else letters.inherit({ ...letter, formats, firstCallees, generation, jobKey })
+      else letters.inherit({ ...letter, formats, jobKey })
     }
     const jobs = this.all(epoch)
     migrateFailures(epoch, jobs)
@@ -140,8 +140,6 @@ export class JobTable implements BacklogSource {
       lastError: note?.lastError,
       streak: note?.streak,
       formats: note?.formats ?? [],
-      firstCallees: note?.firstCallees,
-      generation: note?.generation ?? 0,
       ownKeys: note?.ownKeys,
       lease: note?.lease,
       notedAt: note && 0,

@@ -22,13 +22,12 @@ import type { Subject } from "../step/Subject.js"
 import { timeIn } from "../step/UsedKeys.js"
 import { readable } from "../stores/listings.js"
 import { assertKnown } from "../stores/options.js"
-import { newJobKey } from "./callKeys.js"
+import { formerCalls, newJobKey } from "./callKeys.js"
 import { ElementItem } from "./Intake.js"
 import { chargeOf, type Job, nameIn, rowKeyOf } from "./Job.js"
 import { type Addition, JobChanges } from "./JobChanges.js"
 import { JobRunner } from "./JobRunner.js"
 import { Leases } from "./Leases.js"
-import { acceptMigrations, migrationSince } from "./migrations.js"
 import { MovedAttempts } from "./MovedAttempts.js"
 import { blankNote, noteRow, notesOf } from "./notes.js"
 import { type Earlier, markOf, removalOfMark } from "./Shelf.js"
@@ -155,9 +154,9 @@ export class JobsPart implements StepPart {
     if (this.withdrawnNames.includes(name)) return false
     const earlier = runner.named(actor.key, name)?.row.job
     if (earlier !== undefined) return isSameJob(actor, earlier, job)
-    // a new job would delete the dead letter that a migration has left to an operator, and repeat its calls
+    // a new job would delete the dead letter that an upgrade has left to an operator, and repeat its calls
     const formats = runner.letters.get(actor.epoch)?.named(actor.key, name)?.formats
-    return migrationSince(actor.epoch.env, formats) !== undefined || this.hasWaitingResult(draft, name)
+    return formerCalls(formats) !== undefined || this.hasWaitingResult(draft, name)
   }
 
   withdraws(kind: string, mark: string): boolean {
@@ -257,7 +256,7 @@ export class Jobs implements Feature {
       ? `the actor may have cancelled or replaced the job ${message.tag} at ${tripper}, which kept no ` +
         "record of that. Discard it, or retry it with force if the actor still needs it"
       : undefined
-    return [cancellation, migrationSince(epoch.env, letters.get(key)?.formats)].filter((one) => one !== undefined)
+    return [cancellation, formerCalls(letters.get(key)?.formats)].filter((one) => one !== undefined)
   }
 
   /**
@@ -279,10 +278,6 @@ export class Jobs implements Feature {
     const note = {
       ...blankNote,
       lastError: briefOf(cause),
-      formats: acceptMigrations(epoch.env, letter?.formats),
-      firstCallees: letter?.firstCallees,
-      // with the earlier keys, a call that the migration has left as it was would be skipped, although an operator has undone it
-      generation: (letter?.generation ?? 0) + (migrationSince(epoch.env, letter?.formats) === undefined ? 0 : 1),
       ownKeys: trustedUntil === undefined ? undefined : { trustedUntil, isEnforced: !isForced }
     }
     const job = runner.insert(epoch, [rowKeyOf(epoch.epoch, row, letter?.name), row], note)

@@ -15,6 +15,7 @@ import { lostAfterRounds } from "../hosts/Driver.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
+import { Misuse } from "../runtime/Holds.js"
 import { type Attempt, noteFailure, type Outcome, type Remote } from "./Attempt.js"
 import { isHopeless, nextDelay, Parked, Unreadable, withFailure } from "./attempts.js"
 import type { Job } from "./Job.js"
@@ -105,12 +106,12 @@ class MovedAttempt implements Remote {
     })
   }
 
-  /** Only the owner knows whether the earlier sends of the actor have been handled, and can store how the job calls. */
-  readonly gate: Remote["gate"] = ({ callee: { key, partition }, deadline }, use) => {
+  /** Only the owner knows whether the earlier sends of the actor have been handled. */
+  readonly gate: Remote["gate"] = ({ callee: { key, partition }, deadline }, hasOwnKeys) => {
     const refuse = (detail: string) => Effect.fail(new Refused({ reason: "Unreachable", detail }))
     return Effect.flatMap(
       Effect.catch(
-        this.ask({ _tag: "Calls", callee: { key, partition }, ...use }, deadline),
+        this.ask({ _tag: "Calls", callee: { key, partition }, hasOwnKeys }, deadline),
         (error) => error instanceof Refused ? Effect.fail(error) : refuse("the new owner of the job has not answered")
       ),
       ({ _tag }) => _tag === "Done" ? Effect.void : refuse("the calling job has been cancelled, or runs elsewhere")
@@ -130,7 +131,7 @@ class MovedAttempt implements Remote {
   private failure(cause: Cause.Cause<unknown>): Effect.Effect<Report> {
     const { attempt, job } = this
     const error = Cause.squash(cause)
-    if (attempt.isPreempted || error instanceof Unreadable || error instanceof Parked) {
+    if (attempt.isPreempted || error instanceof Unreadable || error instanceof Parked || error instanceof Misuse) {
       return Effect.succeed({ _tag: "Interrupted" })
     }
     noteFailure(job, cause)

@@ -37,9 +37,9 @@ export const inheritedNotes = ({ inheritance: { notes } }: Epoch): Map<string, r
   )
 
 export const noteOf = (
-  { failures, firstCallees, formats, generation, lastError, lease, ownKeys, streak }: Job
+  { failures, formats, lastError, lease, ownKeys, streak }: Job
 ): records.JobNote => (
-  { failures, lastError, streak, formats, firstCallees, generation, ownKeys, lease, letter: undefined }
+  { failures, lastError, streak, formats, generation: 0, ownKeys, lease, letter: undefined }
 )
 
 export const notesOf = (job: Job): ReadonlyArray<Row> => [noteRow(job.row.key, noteOf(job))]

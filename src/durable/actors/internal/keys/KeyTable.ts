@@ -10,7 +10,6 @@
  * A dead letter relies on the keys of its calls, so a lower `keyLifetime` does not apply to those that handlers and jobs have made.
  */
 import * as Effect from "effect/Effect"
-import { constVoid } from "effect/Function"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import type { Tagged } from "../../../../actor/internal/types.js"
@@ -28,17 +27,6 @@ import { hasUnreadPayload } from "../schemas/taskMessages.js"
 import { noteRepeatedKey } from "../step/journal.js"
 import type { Identity } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
-import {
-  countOf,
-  countsIn,
-  earlierCalls,
-  noCounts,
-  obstacleToAnswer,
-  obstacleToNew,
-  type OpenCounts,
-  SharedCounts,
-  withCall
-} from "./CallCounts.js"
 import { digestOf, isSameMessage } from "./digest.js"
 import { markFor } from "./marks.js"
 import { expiryValueOf, Retention } from "./Retention.js"
@@ -50,15 +38,9 @@ export interface Reservation {
   readonly isDerived: boolean
   /** The row of its key, if that leaves a mark. */
   readonly lastingRow?: string | undefined
-  /** True if an effect of the call adds to the counts of its caller. */
-  readonly isCounted?: boolean
-  /** Returns why the call may only read. */
-  readonly obstacle?: () => string | undefined
   /** Call it before the handler, which may change the message. */
   readonly identify: (message: Tagged) => void
-  readonly rowsFor: (outcome: Uint8Array, isDeadLetter: boolean, hasEffect: boolean) => ReadonlyArray<Row>
-  /** Call it when a step with the last of those rows has been submitted. */
-  readonly onSubmitted?: () => void
+  readonly rowsFor: (outcome: Uint8Array, isDeadLetter: boolean) => ReadonlyArray<Row>
   /** Call it when the rows are durable, or when the message is not executed. */
   readonly release: () => void
 }
@@ -79,22 +61,10 @@ export interface KeyedCall extends Keyed {
   readonly isAsk: boolean
 }
 
-/** The key of a transaction that has no row. */
-export interface NewKey {
-  /** The name of the row. */
-  readonly name: string
-  /** The key, as `rowsOf` needs it. */
-  readonly key: records.Key
-  /** Why the transaction must not begin. */
-  readonly obstacle: string | undefined
-}
-
 /** What the row of a key says about its first call. */
-interface FirstCall extends Pick<records.KeyRow, "index" | "outcome"> {
+interface FirstCall extends Pick<records.KeyRow, "outcome"> {
   readonly isSame: boolean
 }
-
-const transactionTag = "transaction"
 
 const nameOf = (actorKey: string, { isDerived, text }: Pick<records.Key, "isDerived" | "text">): string =>
   `${actorKey}/${isDerived ? "d" : "k"}${part(text)}`
@@ -112,7 +82,7 @@ export const hashOfGiven = (actorKey: string, text: string): string =>
 
 /**
  * A job or a send may repeat a key of the application that another caller has made, and that expires while it still needs it.
- * So it gets a copy of its own, which it retains and renews like an automatic key.
+ * So it gets a copy of its own, which it retains and renews like a derived key.
  */
 const hashOfCopy = (actorHash: string, name: string, origin: string | undefined): string | undefined => {
   const { actor, job = actor, partition, send = job } = workIn(origin) ?? {}
@@ -122,11 +92,10 @@ const hashOfCopy = (actorHash: string, name: string, origin: string | undefined)
 const namesOf = ({ actorKey, key, origin }: Keyed) => {
   const name = nameOf(actorKey, key)
   const actorHash = actorHashOf(actorKey)
-  const stable = key.stable === undefined ? name : nameOf(actorKey, { isDerived: key.isDerived, text: key.stable })
   return {
     name,
     actorHash,
-    hash: hashOf(actorHash, stable),
+    hash: hashOf(actorHash, name),
     copy: key.isDerived ? undefined : hashOfCopy(actorHash, name, origin)
   }
 }
@@ -163,7 +132,7 @@ const postponementOf = (
   return [expiry, { table: "keys", key: hash, value: records.keyRow.encode({ ...row, second }) }]
 }
 
-/** Returns the write that turns an expired row into a mark, or undefined if it leaves none. An automatic key must be `isNeeded`. */
+/** Returns the write that turns an expired row into a mark, or undefined if it leaves none. A derived key must be `isNeeded`. */
 const markingOf = (hash: string, value: Uint8Array, isNeeded = false): ReadonlyArray<Row> | undefined => {
   const [mark] = readable(() => {
     const row = records.keyRow.decode(value)
@@ -173,8 +142,6 @@ const markingOf = (hash: string, value: Uint8Array, isNeeded = false): ReadonlyA
 }
 
 export class KeyTable {
-  private readonly retention: Retention
-  private readonly counts: SharedCounts
   private readonly byAge: Cursor
   private readonly byTime: Cursor
 
@@ -197,8 +164,7 @@ export class KeyTable {
         epoch.step({ writes: [removal("expiry", key), ...writes], onCommitted })
       })
     epoch.dueWatchers.expiry = { add: (key) => (key > endOfTimes ? this.byAge : this.byTime).add(key) }
-    this.counts = new SharedCounts(locks)
-    const retention = this.retention = new Retention(epoch)
+    const retention = new Retention(epoch)
     const common = { table: "expiry", group: "keys" } satisfies Partial<Timeline>
     this.byAge = expiry.open(epoch, {
       ...common,
@@ -249,36 +215,25 @@ export class KeyTable {
   /** Answers a message whose key is known, and otherwise passes it on. The read of the key ends at the deadline. */
   admit(call: KeyedCall, onNew: (reservation: Reservation) => void, onExpired: () => void): void {
     const { actorHash, copy, hash, name } = namesOf(call)
-    const rows = () => [hash, this.byTime.isEmpty ? undefined : name, copy]
-    const share = call.key.progress && this.counts.join(call.key.progress.row)
-    const onLate = (): void => {
-      share?.leave()
-      onExpired()
-    }
-    const request = { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired: onLate } } as const
-    this.locks.hold(request, ([original, namedRow, copiedRow], releaseKey) => {
+    const { actorKey, deadline, key: { former, isDerived } } = call
+    const formerHash = former && hashOfDerived(actorKey, former.stable)
+    const named = isDerived ? former && nameOf(actorKey, { isDerived, text: former.text }) : name
+    const keys = () => [hash, this.byTime.isEmpty ? undefined : named, copy, formerHash]
+    const request = { table: "keys", name: hash, keys, expiry: { at: deadline, onExpired } } as const
+    this.locks.hold(request, ([original, namedRow, copiedRow, formerRow], release) => {
       const hashedRow = copiedRow ?? original
-      const release = (): void => {
-        share?.leave()
-        releaseKey()
+      if ((hashedRow ?? formerRow ?? namedRow) === undefined) {
+        return onNew(this.reserve(call, { name, actorHash, hash }, release))
       }
-      const decide = (): void => {
-        if (hashedRow === undefined && namedRow === undefined) {
-          return onNew(this.reserve(call, { name, actorHash, hash }, share?.row, release))
-        }
-        this.renew(call, { copy, hash }, hashedRow, release)
-        this.answerKnown(call, hashedRow, namedRow, share?.row.counts ?? noCounts)
-      }
-      if (share === undefined) decide()
-      else share.whenRead(decide)
+      this.renew(call, { copy, hash }, hashedRow, release)
+      this.answerKnown(call, hashedRow ?? formerRow, namedRow)
     })
   }
 
   private answerKnown(
     call: KeyedCall,
     hashedRow: Uint8Array | undefined,
-    namedRow: Uint8Array | undefined,
-    counts: records.CallCounts
+    namedRow: Uint8Array | undefined
   ): void {
     const { epoch } = this
     const first = Effect.suspend((): Effect.Effect<FirstCall, unknown> =>
@@ -292,98 +247,43 @@ export class KeyTable {
           `the message or the answer of this key cannot be read: ${result}`
         )
       } else if (!result.isSame) epoch.decline(call.delivery, "KeyReused", reuseOf(call))
-      else this.repeat(call, result, counts)
+      else this.repeat(call, result)
     })
   }
 
   /**
    * Reads the outcome of a key whose request is no message for one actor, so that only its caller can compare it with the first one.
    * `onNew` must release the lock of the key's row. A key that `isNew` is not read.
-   *
-   * Transactions that are counted together have the same actors. They take turns, because their commits have no common order here.
    */
   lookUp(
     call: Keyed,
     { expiry, isNew }: { readonly expiry: Expiry; readonly isNew: boolean },
     onKnown: (outcome: Uint8Array) => void,
-    onNew: (found: NewKey, release: () => void) => void
+    onNew: (name: string, release: () => void) => void
   ): void {
-    const { key, key: { progress } } = call
     const { copy, hash } = namesOf(call)
-    const read = (found: NewKey, earlier: number, releaseCounts: () => void): void => {
-      const onExpired = (): void => {
-        releaseCounts()
-        expiry.onExpired()
-      }
-      const keys = () => isNew ? [] : [hash, copy]
-      this.locks.hold(
-        { table: "keys", name: hash, keys, expiry: { at: expiry.at, onExpired } },
-        ([original, copied], releaseKey) => {
-          const row = copied ?? original
-          const release = (): void => {
-            releaseKey()
-            releaseCounts()
-          }
-          if (row === undefined) return onNew(found, release)
-          const { index = earlier, outcome } = records.keyRow.decode(row)
-          onKnown(index < earlier ? records.withCallsFromHere(outcome, earlier - index) : outcome)
-          this.renew(call, { copy, hash }, row, release)
-        }
-      )
-    }
-    if (progress === undefined) return read({ name: hash, key, obstacle: undefined }, 0, constVoid)
-    this.locks.hold({ table: "keys", name: progress.row, keys: () => [progress.row], expiry }, ([value], release) => {
-      const counts = countsIn(value)
-      const known = Math.max(progress.known, countOf(counts, transactionTag))
-      const obstacle = key.obstacle ?? obstacleToNew(counts, transactionTag, progress)
-      read(
-        { name: hash, key: { ...key, progress: { ...progress, known } }, obstacle },
-        counts.attempt === progress.attempt ? 0 : countOf(counts, transactionTag),
-        release
-      )
+    const keys = () => isNew ? [] : [hash, copy]
+    this.locks.hold({ table: "keys", name: hash, keys, expiry }, ([original, copied], release) => {
+      const row = copied ?? original
+      if (row === undefined) return onNew(hash, release)
+      onKnown(records.keyRow.decode(row).outcome)
+      this.renew(call, { copy, hash }, row, release)
     })
   }
 
   /** Returns the rows in which `lookUp` finds this outcome. */
   rowsOf(call: Keyed, outcome: Uint8Array): ReadonlyArray<Row> {
-    const { minLifetime, progress } = call.key
-    const rows = this.newRows(call, namesOf(call).hash, {
-      digest: nothing,
-      format: undefined,
-      index: progress?.known,
-      outcome
-    })
-    if (progress === undefined) return rows
-    const next = { counts: withCall(noCounts, transactionTag, progress), second: this.secondOf(minLifetime) }
-    return [...rows, ...this.rowsOfCounts(call, progress.row, next, true)]
-  }
-
-  private rowsOfCounts(
-    { key, origin }: Keyed,
-    name: string,
-    { counts, second }: OpenCounts,
-    isNew: boolean
-  ): ReadonlyArray<Row> {
-    const outcome = records.callCounts.encode(counts)
-    const row: Row = {
-      table: "keys",
-      key: name,
-      value: records.keyRow.encode({ digest: nothing, format: undefined, second, outcome })
-    }
-    if (!isNew) return [row]
-    return [row, { table: "expiry", key: boundOfSecond(second!) + name, value: expiryValueOf(this.epoch, key, origin) }]
+    return this.newRows(call, namesOf(call).hash, { digest: nothing, format: undefined, outcome })
   }
 
   private newRows({ key, origin }: Keyed, hash: string, row: Omit<records.KeyRow, "second">): ReadonlyArray<Row> {
-    const { actor, digest, format, index, outcome } = row
-    this.retention.onNewKey(origin)
+    const { actor, digest, format, outcome } = row
     const second = this.secondOf(key.minLifetime)
     const value = records.keyRow.encode({
       digest,
       format,
       actor,
       second: key.isDerived ? second : undefined,
-      index,
       isTemporary: key.isGenerated,
       outcome
     })
@@ -414,7 +314,7 @@ export class KeyTable {
   }
 
   /**
-   * Returns the writes that give an automatic key a new lifetime, unless it got one a moment ago. A job or a strict send can be
+   * Returns the writes that give a derived key a new lifetime, unless it got one a moment ago. A job or a strict send can be
    * retried without end, and each attempt repeats its calls, which must still find their keys. A row without a `second`
    * is the original of a copy.
    */
@@ -435,19 +335,8 @@ export class KeyTable {
     ]
   }
 
-  private repeat(call: KeyedCall, { index, outcome }: FirstCall, counts: records.CallCounts): void {
-    const { delivery, isAsk, key: { progress }, message: { tag } } = call
-    const isCounted = progress !== undefined && index !== undefined
-    const obstacle = isCounted ? obstacleToAnswer(counts, tag, index, progress) : undefined
-    if (obstacle !== undefined) return this.epoch.decline(delivery, "KeyReused", obstacle)
-
-    const callsFromHere = isCounted ? earlierCalls(counts, progress) - index : 0
-    const answer = (bytes: Uint8Array): void => {
-      this.epoch.step({
-        delivery,
-        outcome: callsFromHere > 0 ? records.withCallsFromHere(bytes, callsFromHere) : bytes
-      })
-    }
+  private repeat({ delivery, isAsk, message: { tag } }: KeyedCall, { outcome }: FirstCall): void {
+    const answer = (bytes: Uint8Array): void => void this.epoch.step({ delivery, outcome: bytes })
     const loss = Buffer.compare(outcome, deadLettered()) === 0
       ? deadLetterOf(tag)
       : Buffer.compare(outcome, erased()) === 0
@@ -459,41 +348,30 @@ export class KeyTable {
     else answer(done())
   }
 
-  private firstByHash({ message, type }: KeyedCall, value: Uint8Array) {
+  /** The first message under a name counts, so a derived key is never compared. */
+  private firstByHash({ key, message, type }: KeyedCall, value: Uint8Array) {
     const { formats } = this.epoch.env
     return Effect.gen(function*() {
-      const { digest, format: name, index, outcome } = records.keyRow.decode(value)
+      const { digest, format: name, outcome } = records.keyRow.decode(value)
+      if (key.isDerived || digest.length === 0) return { outcome, isSame: true }
       const format = yield* formats.fetch(type, { ...message, format: name ?? formatOf(outcome)! })
-      if (digest.length === 0) return { index, outcome, isSame: true }
       const decoded = type.read("message", message, yield* formats.fetch(type, message)) as Tagged // it is a message class
-      return { index, outcome, isSame: isSameMessage(type, decoded, { digest, format }) }
+      return { outcome, isSame: isSameMessage(type, decoded, { digest, format }) }
     })
   }
 
   private reserve(
     call: KeyedCall,
     { actorHash, hash, name }: Record<"actorHash" | "hash" | "name", string>,
-    open: OpenCounts | undefined,
     release: () => void
   ): Reservation {
-    const { key, key: { progress }, message, type } = call
+    const { key, message, type } = call
     const leavesMark = this.epoch.env.settings.remembersKeys && !key.isDerived && key.isGenerated !== true
     let digest: Uint8Array = nothing
-    let next: OpenCounts | undefined
-    const rowsFor: Reservation["rowsFor"] = (answer, isDeadLetter, hasEffect) => {
+    const rowsFor: Reservation["rowsFor"] = (answer, isDeadLetter) => {
       const format = formatOf(answer) === undefined ? type.format : undefined
       const actor = format === undefined || !key.isDerived ? actorHash.slice(1) : undefined
-      const row = { digest, format, actor, outcome: isDeadLetter ? deadLettered() : answer }
-      next = undefined
-      if (open === undefined || progress?.isCounted !== true || !hasEffect) return this.newRows(call, hash, row)
-      next = {
-        counts: withCall(open.counts, message.tag, progress),
-        second: open.second ?? this.secondOf(key.minLifetime)
-      }
-      return [
-        ...this.newRows(call, hash, { ...row, index: open.counts.total }),
-        ...this.rowsOfCounts(call, progress.row, next, open.second === undefined)
-      ]
+      return this.newRows(call, hash, { digest, format, actor, outcome: isDeadLetter ? deadLettered() : answer })
     }
     return {
       identity: () => ({
@@ -502,13 +380,8 @@ export class KeyTable {
       }),
       isDerived: key.isDerived,
       lastingRow: leavesMark ? hash : undefined,
-      isCounted: progress?.isCounted === true,
-      obstacle: () => key.obstacle ?? (open && progress && obstacleToNew(open.counts, message.tag, progress)),
-      identify: (decoded) => digest = hasUnreadPayload(decoded) ? nothing : digestOf(type, decoded),
+      identify: (decoded) => digest = key.isDerived || hasUnreadPayload(decoded) ? nothing : digestOf(type, decoded),
       rowsFor,
-      onSubmitted: () => {
-        if (open !== undefined) Object.assign(open, next)
-      },
       release
     }
   }
@@ -529,7 +402,7 @@ export class KeyTable {
     })
   }
 
-  /** Deletes automatic keys before they expire. */
+  /** Deletes derived keys before they expire. */
   forget(hashes: ReadonlyArray<string>, delivery: Delivery): void {
     const { epoch } = this
     for (const hash of hashes) {
@@ -575,20 +448,14 @@ const formatOf = (bytes: Uint8Array): string | undefined => {
 const firstByName = ({ key, message }: KeyedCall, value: Uint8Array) => {
   const { digest, layout, outcome, tag } = records.namedKeyRow.decode(value)
   // the bytes of another Schema cannot be compared
-  return { outcome, isSame: tag === message.tag && (layout !== key.layout || digest === digestOfBytes(message)) }
+  return {
+    outcome,
+    isSame: key.isDerived || tag === message.tag && (layout !== key.layout || digest === digestOfBytes(message))
+  }
 }
 
-export const reuseOf = (
-  { key, message }: {
-    readonly key: Pick<records.Key, "isDerived" | "text">
-    readonly message: Pick<records.Value, "tag">
-  }
-): string =>
-  key.isDerived
-    ? `an earlier run of the caller has made another ${message.tag} at this position among its calls, and ` +
-      "that one has taken effect. Give each call a key of its own, or use self.send, which takes effect only if " +
-      "the step commits"
-    : `the key ${
-      JSON.stringify(key.text)
-    } belongs to another message. If this is a repetition, keep changing values such as ` +
-      "the time out of the message. Otherwise give it a new key"
+export const reuseOf = ({ key }: { readonly key: Pick<records.Key, "text"> }): string =>
+  `the key ${
+    JSON.stringify(key.text)
+  } belongs to another message. If this is a repetition, keep changing values such as ` +
+  "the time out of the message, or use `once` in place of the key. Otherwise give it a new key"

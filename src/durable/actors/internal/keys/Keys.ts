@@ -1,5 +1,4 @@
 /** Idempotency keys: a call with a key is executed once, and each repetition gets the answer of that execution. */
-import { Buffer } from "node:buffer"
 import type { Arrival, CallKey } from "../activation/types.js"
 import type { Caller } from "../calls/Caller.js"
 import { canOmitReceipt, keyNotRead } from "../calls/receipts.js"
@@ -11,22 +10,19 @@ import { senderIn } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
 import type { Draft, StepPart } from "../step/Draft.js"
-import type { Refused } from "../step/Result.js"
 import { KeyTable, type Reservation } from "./KeyTable.js"
 import { SpentKeys } from "./SpentKeys.js"
 
 /** The number of expired keys that a node deletes in a second. */
 const keysPerSecond = 100_000
 
-/** Stores the key of a step's own call, and retires the automatic keys of the calls that its handler has made. */
+/** Stores the key of a step's own call, and retires the derived keys of the calls that its handler has made. */
 class KeysPart implements StepPart {
   reservation: Reservation | undefined = undefined
   /** True if the step stores no key, and so runs again when its call is repeated. */
   private isRepeatable = false
   /** True if the handler has only read, so that all writes of the step come from converting the state of another release. */
   private onlyConverts = false
-  /** True if the handler has done more than read. A step may also store a state that it has not changed. */
-  private hasActed = false
 
   constructor(private readonly draft: Draft, private readonly spentKeys: SpentKeys) {}
 
@@ -35,40 +31,26 @@ class KeysPart implements StepPart {
     const { draft, draft: { actor, before: { state }, change } } = this
     this.onlyConverts = state !== undefined && state.format !== actor.type.format && change.next === undefined &&
       !draft.hasEffects
-    this.hasActed = draft.hasEffects ||
-      (change.next !== undefined && Buffer.compare(change.next[0].bytes, draft.state.own.bytes) !== 0)
   }
 
   /**
-   * A call that has changed nothing stores no automatic key. If the calling handler is retried, it should read current data
-   * instead of a cached answer. The caller is told so, and gives the key to its next equal call. It must not do that if this
-   * step's own calls had effects, because their keys are derived from this one, and they would be taken for repetitions.
-   *
-   * If such a step fails, its caller may retry it under the next key. The failure is then stored, so that the caller's next run
-   * reaches that key too, and does not repeat the effect under this one. A call that is counted stores its key in any case.
+   * A call that has changed nothing stores no derived key, so a further attempt of its caller reads current data. The caller is told
+   * so, and may give the name to another message. It must not if this step's own calls had effects, because their keys are derived
+   * from this one. If such a step has failed, only a repetition runs it again.
    */
-  write(outcome: Uint8Array): Refused | undefined {
+  write(outcome: Uint8Array): void {
     const { draft, reservation } = this
     const hasCalled = draft.origin?.hasUsedKeys === true
-    const hasEffect = hasCalled || draft.isDeadLetter || (this.hasActed && draft.hasWrites)
-    const obstacle = hasEffect ? reservation?.obstacle?.() : undefined
-    if (obstacle !== undefined) return { _tag: "Refused", reason: "KeyReused", detail: obstacle }
-
     this.isRepeatable = reservation?.isDerived === true && (this.onlyConverts || !draft.hasWrites) &&
-      !(hasCalled && (reservation.isCounted === true || records.outcome.decode(outcome)._tag === "Failure"))
+      (!hasCalled || records.outcome.decode(outcome)._tag === "Failure")
     // only a caller that names its actor reuses a key
     draft.isKeyUnused = this.isRepeatable && !hasCalled && senderIn(draft.input.call?.body.origin) !== undefined
-    if (this.isRepeatable) return undefined
-    for (const row of reservation?.rowsFor(outcome, draft.isDeadLetter, hasEffect) ?? []) draft.rows.push(row)
-    // an automatic key may be deleted early, and the key of a dead letter does not have its outcome
+    if (this.isRepeatable) return
+    for (const row of reservation?.rowsFor(outcome, draft.isDeadLetter) ?? []) draft.rows.push(row)
+    // a derived key may be deleted early, and the key of a dead letter does not have its outcome
     if (reservation?.isDerived === false && !draft.isDeadLetter) {
       draft.needsNoReceipt = canOmitReceipt(draft.actor.epoch, draft.input.delivery!) // only a call has a reservation
     }
-    return undefined
-  }
-
-  apply(): void {
-    if (!this.isRepeatable) this.reservation?.onSubmitted?.()
   }
 
   /** A repetition may read the key only now. Earlier it would find no row, and execute the call again. */
@@ -133,12 +115,12 @@ export class Keys implements Feature {
 
   /** Returns a reservation as the mailbox holds it. */
   keyOf(reservation: Reservation): CallKey {
-    const { identity, isDerived, lastingRow, obstacle, release } = reservation
+    const { identity, isDerived, lastingRow, release } = reservation
     const begin: CallKey["begin"] = (draft, decoded) => {
       if (decoded !== undefined) reservation.identify(decoded)
       draft.part(this).reservation = reservation
     }
-    return { identity, isDerived, lastingRow, obstacle, release, begin }
+    return { identity, isDerived, lastingRow, release, begin }
   }
 
   tick(): number {

@@ -11,14 +11,9 @@ import { jobNotePrefix } from "../rows/jobNotes.js"
 import { senderIn, workIn } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { isCountsKey, ordered, prefixOfReminder, shelfKey } from "../rows/rowKeys.js"
-import { jobKeyLifetimeMillis, maxKeptLifetime } from "../step/Origin.js"
+import { maxKeptLifetime } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
 
-/**
- * A job that makes new calls day after day retains only this many keys in a partition. It would otherwise fill the store. It retains
- * the counts of its calls, so the repetition of a call whose key has gone is refused.
- */
-const maxKeysOfEndlessJob = 256
 /** A reminder that is this late is held back, and does not merely wait for its turn. */
 const overdueMillis = 60_000
 
@@ -43,28 +38,16 @@ export const expiryValueOf = ({ env }: Epoch, key: records.Key, origin: string |
 }
 
 export class Retention {
-  /**
-   * The jobs that have outlasted a key: how many keys each has retained since the age `since`, and whether it has made a new one
-   * in this lifetime or the last. Each key is due once in a lifetime.
-   */
-  private readonly jobs = new Map<string, { count: number; isGrowing: boolean; wasGrowing: boolean }>()
-  private since = -Infinity
-
   constructor(private readonly epoch: Epoch) {}
-
-  onNewKey(origin: string | undefined): void {
-    const known = this.jobs.size === 0 ? undefined : this.jobs.get(workIn(origin)?.job ?? "")
-    if (known !== undefined) known.isGrowing = true
-  }
 
   /** Decides about a key that is due. */
   review(row: string, terms: records.ExpiryTerms, onVerdict: (verdict: Verdict) => void): void {
     const { work } = terms
-    if (work === undefined) return onVerdict(undefined)
+    if (work === undefined || isCountsKey(row)) return onVerdict(undefined)
     const { actor, extensions = 0, job, key, partition, reminders, send } = work
     if (key !== undefined) {
       const prolonged = { ...terms, work: { ...work, extensions: extensions + 1 } }
-      const whileUnused = extensions < maxExtensions ? prolonged : isCountsKey(row) ? undefined : "mark"
+      const whileUnused = extensions < maxExtensions ? prolonged : "mark"
       return this.read("keys", partition, key, (value) => onVerdict(value === undefined ? whileUnused : undefined))
     }
     // the execution of a workflow has many jobs, and its history limits the number of its activities
@@ -77,10 +60,7 @@ export class Retention {
       const traces = Effect.suspend(() =>
         store.get([{ table: "counters", partition, key: job }, { table: "actors", partition, key: mark }])
       )
-      return reads.insist(this.epoch, traces, (values) => {
-        const isOpen = values.some((value) => value !== undefined)
-        onVerdict(isOpen && (isCountsKey(row) || this.isKeptBy(job)) ? terms : undefined)
-      })
+      return reads.insist(this.epoch, traces, (values) => onVerdict(values.some(Boolean) ? terms : undefined))
     }
     // a message that has left its row may be a dead letter, whose retry relies on the key for one more lifetime
     const decide = (isPresent: boolean): void =>
@@ -107,18 +87,5 @@ export class Retention {
     if (before <= after) return onAnswer(false)
     const scan = Effect.suspend(() => store.scan([{ table: "reminders", partition, after, before, limit: 1 }]))
     reads.insist(this.epoch, scan, ([page]) => onAnswer(page!.rows.length > 0))
-  }
-
-  private isKeptBy(job: string): boolean {
-    const { age, env: { settings } } = this.epoch
-    if (age - this.since >= Math.max(jobKeyLifetimeMillis, settings.keyLifetime)) {
-      this.since = age
-      for (const [other, { count }] of this.jobs) if (count === 0) this.jobs.delete(other)
-      for (const one of this.jobs.values()) {
-        Object.assign(one, { count: 0, wasGrowing: one.isGrowing, isGrowing: false })
-      }
-    }
-    const known = this.jobs.getOrInsertComputed(job, () => ({ count: 0, isGrowing: false, wasGrowing: false }))
-    return ++known.count <= maxKeysOfEndlessJob || !(known.isGrowing || known.wasGrowing)
   }
 }

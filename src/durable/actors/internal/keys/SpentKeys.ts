@@ -1,5 +1,5 @@
 /**
- * The automatic keys of steps and jobs that are committed, and so cannot run again. A former owner may still make their
+ * The derived keys of steps and jobs that are committed, and so cannot run again. A former owner may still make their
  * calls until those time out, so the keys wait here before their owners are told to delete them. If this node ends first,
  * or a message is lost, they expire like other keys.
  */
@@ -23,17 +23,14 @@ export class SpentKeys {
   constructor(private readonly env: Environment, private readonly caller: Caller) {}
 
   /** `timeout` is the time for which a caller may still repeat the message of the step. */
-  add({ keys, longestTimeout, minKeyLifetime, repetitions }: Origin, timeout: number): void {
+  add({ keys, longestTimeout, minKeyLifetime }: Origin, timeout: number): void {
     const { settings: { keyLifetime, sessionLifetime }, tasks } = this.env
     const extra = longestTimeout + timeout + jobLeaseMillis
     const delay = Math.max(marginMillis, sessionLifetime) + extra
     if (extra > maxTimeoutMillis || 2 * delay > Math.max(keyLifetime, minKeyLifetime)) return
     const at = tasks.now() + delay
-    for (const { partition, row } of repetitions?.rows ?? []) {
-      if (this.waiting.length < maxKeys) this.waiting.push({ at, partition, hash: row })
-    }
-    for (const { callee: { key, partition }, stable, text } of keys) {
-      if (this.waiting.length < maxKeys) this.waiting.push({ at, partition, hash: hashOfDerived(key, stable ?? text) })
+    for (const { callee: { key, partition }, text } of keys) {
+      if (this.waiting.length < maxKeys) this.waiting.push({ at, partition, hash: hashOfDerived(key, text) })
     }
   }
 

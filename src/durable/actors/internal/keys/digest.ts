@@ -69,22 +69,10 @@ export const isSameMessage = (
   return back === undefined || areEqual(digestOf(type, back), whole)
 }
 
-/**
- * Returns a name of the content of a message, from which the call of a job gets its key. A field that has its default counts as
- * absent, so a release can add one. `first` is the format of an earlier call, unless this release has made it. A message that
- * it can express is named as it was there, whatever has been renamed or has got another default since.
- */
-export const contentOf = (type: ActorType, { bytes, tag }: Value, first: Format | undefined): string => {
+/** Returns a name of the content of a message. A field that has its default counts as absent. */
+export const contentOf = (type: ActorType, { bytes, tag }: Value): string => {
   const own = classIn(type, tag)
-  const present = digestIn(own, own.root, bytes, own.defaults, true)
-  const other = first && otherIn(type, own, first)
-  const earlier = other && Result.getOrUndefined(Result.try(() => {
-    const translated = other.translate(bytes)
-    const back = type.read("message", { format: "", tag, bytes: translated }, first)
-    const isWhole = areEqual(digestIn(own, own.root, encode(own.codec, back), own.defaults, true), present)
-    return isWhole ? digestIn(own, other.root, translated, other.defaults, true) : undefined
-  }))
-  return Buffer.from((earlier ?? present).subarray(tagBytes)).toString("base64url")
+  return Buffer.from(digestIn(own, own.root, bytes, own.defaults, true).subarray(tagBytes)).toString("base64url")
 }
 
 /** A class of messages of this release. */

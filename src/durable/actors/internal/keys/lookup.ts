@@ -1,10 +1,11 @@
 /** Tells any node whether a call with a key has been executed, without waking its actor. */
 import * as Effect from "effect/Effect"
-import { keyOfCaller, type Target } from "../calls/calls.js"
+import type { Target } from "../calls/calls.js"
+import { keyIn } from "../calls/options.js"
 import * as records from "../rows/records.js"
 import { hashOfGiven } from "./KeyTable.js"
 
 export const isKeyUsed = ({ key: actorKey, node, partition }: Target, caller: string, key: string, timeout: number) => {
-  const body = records.body.encode({ _tag: "FindKey", row: hashOfGiven(actorKey, keyOfCaller(caller, key)) })
+  const body = records.body.encode({ _tag: "FindKey", row: hashOfGiven(actorKey, keyIn({ caller, key })!) })
   return Effect.map(node.caller.call({ partition, body, timeout }), ({ _tag }) => _tag === "Done")
 }

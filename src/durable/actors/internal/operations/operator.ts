@@ -8,6 +8,7 @@ import type { SteeringError } from "../attachments.js"
 import { call } from "../calls/calls.js"
 import { deliverWaiting } from "../calls/deliverWaiting.js"
 import { removeDeadLetter } from "../calls/inspection.js"
+import { eachAttempt } from "../calls/options.js"
 import { discard, isKeyOfDeploy } from "../deploys/operations.js"
 import { Refused, StepFailed, textOf } from "../errors.js"
 import type { Node } from "../node.js"
@@ -68,13 +69,16 @@ const ask = (node: Node, { id, json, key, tag, type: name }: Message) =>
         outcome,
         json: type.has(kind, tag) ? ownJson(type, kind, type.write(kind, tag, value)) : null
       })
-    return yield* Effect.matchEffect(call(target, message, type.has("success", tag) ? "ask" : "execute", { key }), {
-      onSuccess: (value) => answer("succeeded", "success", value),
-      onFailure: (error) =>
-        error instanceof Refused || error instanceof OutcomeUnknown || error instanceof StepFailed
-          ? Effect.fail(error)
-          : answer("failed", "failure", error)
-    })
+    return yield* Effect.matchEffect(
+      call(target, message, type.has("success", tag) ? "ask" : "execute", key === undefined ? eachAttempt : { key }),
+      {
+        onSuccess: (value) => answer("succeeded", "success", value),
+        onFailure: (error) =>
+          error instanceof Refused || error instanceof OutcomeUnknown || error instanceof StepFailed
+            ? Effect.fail(error)
+            : answer("failed", "failure", error)
+      }
+    )
   })
 
 /** Returns whether a request has changed anything in a shard of tasks. */

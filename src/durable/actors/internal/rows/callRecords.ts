@@ -1,6 +1,5 @@
 /** The encodings of calls, of their outcomes, and of the messages between nodes that carry them. */
 import * as Schema from "effect/Schema"
-import { Buffer } from "node:buffer"
 import type { Call, PeerMessage } from "../../../../protocols/durable-actors/Types.js"
 import type { Holder } from "../../../../services/internal/heldLocks.js"
 import { actor, Key, key, type Layout, layoutsOf, lazy, Trace, Value } from "./layouts.js"
@@ -24,22 +23,10 @@ const Body = Schema.Union([
 const Revision = Struct({ generation: Text, changes: Num })
 export type Revision = typeof Revision.Type
 
-/** The name of a type, and its format and its version when a job has called. */
-export const CallFormat = Schema.Tuple([Text, Text, Num])
-
-/** An actor, or those of a transaction, that an attempt has called first among its `kind`: see `step/FirstCallees.ts`. */
-export const FirstCallee = Struct({ kind: Text, key: Text, subject: Text })
-export type FirstCallee = typeof FirstCallee.Type
-
 const AttemptReport = Schema.Union([
   TaggedStruct("Running", {}),
-  /** It is answered when the call may leave. A call with a key by content has the formats of the called type and of its own. */
-  TaggedStruct("Calls", {
-    callee: Struct({ key: Text, partition: Num }),
-    formats: List(CallFormat),
-    firstCallee: UndefinedOr(FirstCallee),
-    hasOwnKeys: Flag
-  }),
+  /** It is answered when the call may leave. */
+  TaggedStruct("Calls", { callee: Struct({ key: Text, partition: Num }), hasOwnKeys: Flag }),
   TaggedStruct("Succeeded", { sends: List(Struct({ partition: Num, from: Text, to: Text, body: Bytes })) }),
   /** Without a delay the job is given up. */
   TaggedStruct("Failed", { text: Text, json: UndefinedOr(Text), delay: UndefinedOr(Num) }),
@@ -60,7 +47,7 @@ const LaterBody = Schema.Union([
     trace: UndefinedOr(Trace),
     caller: optional(Text),
     isView: optional(Flag),
-    /** The caller is inside a SQL transaction, so the step must change nothing. */
+    /** The step must change nothing, because its caller is inside a SQL transaction or a lock, or has not said how often it may. */
     isReadOnly: optional(Flag)
   }),
   /** Like `Poll`. It waits only while the actor has this revision, and gets `Changes`. */
@@ -118,7 +105,7 @@ export type Body =
   | typeof CoordinatorBody.Type
 export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
 const isLaterCall = ({ caller, isReadOnly, isView, key }: BodyOf<"Message">): boolean =>
-  (caller ?? isReadOnly ?? isView ?? key?.stable ?? key?.minLifetime ?? key?.isGenerated) !== undefined
+  (caller ?? isReadOnly ?? isView ?? key?.minLifetime ?? key?.isGenerated) !== undefined
 const layoutOfBody = (one: Body): number => {
   switch (one._tag) {
     case "Message":
@@ -164,8 +151,8 @@ const Outcome = Schema.Union([
   TaggedStruct("Absent", {})
 ])
 const LaterOutcome = Schema.Union([
-  /** After `Unknown` the caller waits for the next owner, which may run another release. */
-  TaggedStruct("Refused", { reason: Schema.Literals(["Deadlock", "Unknown", "Paused"]), detail: Text }),
+  /** After `Unknown` the caller waits for the next owner, which may run another release. A `Misuse` needs other code. */
+  TaggedStruct("Refused", { reason: Schema.Literals(["Deadlock", "Unknown", "Paused", "Misuse"]), detail: Text }),
   TaggedStruct("Report", { json: Text }),
   TaggedStruct("Conflict", { detail: Text }),
   TaggedStruct("Changes", { after: Num, values: List(Value), revision: Revision }),
@@ -185,11 +172,7 @@ const LaterOutcome = Schema.Union([
   /** Stands for the answer of a key that has become a mark. That of a transaction has a hash of its `parts`. */
   TaggedStruct("Expired", { hasFailed: Flag, parts: UndefinedOr(Text) })
 ])
-export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & {
-  readonly isKeyUnused?: boolean
-  /** Set if the call repeats one of an earlier attempt: the number of those attempts' calls to the actor, from that one on. */
-  readonly callsFromHere?: number
-}
+export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & { readonly isKeyUnused?: boolean }
 export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
 const isLaterOutcome = (one: Outcome): boolean =>
   one._tag === "Refused"
@@ -202,7 +185,7 @@ const plainOutcome = layoutsOf<Outcome>(
   (one) => one._tag === "Transacted" ? 4 : isLaterOutcome(one) ? 2 : 1
 )
 
-/** Layout 3 comes before another layout, and says that the call has left its automatic key unused. */
+/** Layout 3 comes before another layout, and says that the call has left its derived key unused. */
 export const withUnusedKey = (bytes: Uint8Array): Uint8Array => {
   const whole = new Uint8Array(1 + bytes.length)
   whole[0] = 3
@@ -210,22 +193,12 @@ export const withUnusedKey = (bytes: Uint8Array): Uint8Array => {
   return whole
 }
 
-/** Layout 5 puts `callsFromHere` before another layout, in six bytes. */
-export const withCallsFromHere = (bytes: Uint8Array, count: number): Uint8Array => {
-  const whole = Buffer.concat([Buffer.of(5, 0, 0, 0, 0, 0, 0), bytes])
-  whole.writeUIntBE(count, 1, 6)
-  return new Uint8Array(whole)
-}
-
 export const outcome: Omit<Layout<Outcome>, "codec"> = {
   encode: (one) => one.isKeyUnused === true ? withUnusedKey(plainOutcome.encode(one)) : plainOutcome.encode(one),
   decode: (bytes) => {
     if (bytes[0] === 3) return { ...plainOutcome.decode(bytes.subarray(1)), isKeyUnused: true }
-    if (bytes[0] !== 5) return plainOutcome.decode(bytes)
-    return {
-      ...plainOutcome.decode(bytes.subarray(7)),
-      callsFromHere: Buffer.from(bytes.subarray(1, 7)).readUIntBE(0, 6)
-    }
+    // Synod 0.9.0 has put a count of six bytes before the outcome in a receipt
+    return plainOutcome.decode(bytes[0] === 5 ? bytes.subarray(7) : bytes)
   }
 }
 

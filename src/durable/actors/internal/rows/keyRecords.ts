@@ -5,7 +5,7 @@ import type * as Codec from "../../../../network/Codec.js"
 import { outcome } from "./callRecords.js"
 import { layoutOf, layoutsOf } from "./layouts.js"
 
-const { Array: List, Boolean: Flag, Number: Num, optional, String: Text, Struct, UndefinedOr } = Schema
+const { Boolean: Flag, Number: Num, optional, String: Text, Struct, UndefinedOr } = Schema
 const Bytes = Schema.Uint8Array
 
 /** A row of `keys` as Synod 0.3.0 wrote it. Its row of `expiry` begins with a time of day, and has the key of this row. */
@@ -46,10 +46,8 @@ export interface KeyRow {
   readonly format: string | undefined
   /** Six bytes of the hash of its actor, by which a purge finds the row. A stored row may lack them if its outcome has no value. */
   readonly actor?: string | undefined
-  /** The age of the partition when an automatic key was made. It leads to its row of `expiry`. */
+  /** The age of the partition when a derived key was made. It leads to its row of `expiry`. */
   readonly second: number | undefined
-  /** The number of calls with which the caller's work had changed the actor before this one, if they are counted. */
-  readonly index?: number | undefined
   /** True if it has no row of `expiry`: see `keys/marks.ts`. */
   readonly isMark?: boolean | undefined
   /** True if it leaves no mark, because Synod has generated the key, or its actor was purged. */
@@ -64,45 +62,31 @@ const keyBits = { isMark: 1, isTemporary: 4, digest: 10, index: 16, actor: 32, f
 const done = () => outcome.encode({ _tag: "Done" })
 
 const keyCodec: Codec.Codec<KeyRow> = {
-  encode: ({ actor, digest, format, index, isMark, isTemporary, outcome, second }, writer) => {
+  encode: ({ actor, digest, format, isMark, isTemporary, outcome, second }, writer) => {
     writer.u8(
       digest.length | (isMark === true ? keyBits.isMark : 0) | (isTemporary === true ? keyBits.isTemporary : 0) |
         (actor === undefined ? 0 : keyBits.actor) | (format === undefined ? 0 : keyBits.format) |
-        (second === undefined ? 0 : keyBits.second) | (index === undefined ? 0 : keyBits.index)
+        (second === undefined ? 0 : keyBits.second)
     )
     writer.raw(digest)
     if (actor !== undefined) writer.raw(Buffer.from(actor, "base64url"))
     if (format !== undefined) writer.raw(Buffer.from(format, "base64url"))
     if (second !== undefined) writer.varint(second)
-    if (index !== undefined) writer.varint(index)
     if (format === undefined || Buffer.compare(outcome, done()) !== 0) writer.raw(outcome)
   },
   decode: (reader) => {
     const head = reader.u8()
-    return {
+    const row = {
       isMark: (head & keyBits.isMark) !== 0,
       isTemporary: (head & keyBits.isTemporary) !== 0,
       digest: reader.raw(head & keyBits.digest),
       actor: head & keyBits.actor ? Buffer.from(reader.raw(6)).toString("base64url") : undefined,
       format: head & keyBits.format ? Buffer.from(reader.raw(9)).toString("base64url") : undefined,
-      second: head & keyBits.second ? reader.varint() : undefined,
-      index: head & keyBits.index ? reader.varint() : undefined,
-      outcome: reader.remaining === 0 ? done() : reader.raw(reader.remaining)
+      second: head & keyBits.second ? reader.varint() : undefined
     }
+    if (head & keyBits.index) reader.varint() // only Synod 0.9.0 has written it
+    return { ...row, outcome: reader.remaining === 0 ? done() : reader.raw(reader.remaining) }
   }
 }
 
 export const keyRow = layoutsOf({ 2: () => keyCodec }, () => 2)
-
-/**
- * Takes the place of the outcome in a row of `keys/CallCounts.ts`. `attempt` has made the last call, and `earlier` is the `total` before
- * its first. Each class has the attempt, the index and the `failures` of its own last call.
- */
-const CallCounts = Struct({
-  attempt: Text,
-  earlier: Num,
-  total: Num,
-  classes: List(Struct({ tag: Text, count: Num, attempt: Text, lastIndex: Num, failures: Num }))
-})
-export type CallCounts = typeof CallCounts.Type
-export const callCounts = layoutOf(CallCounts, 6)

@@ -71,35 +71,24 @@ export type Value = typeof Value.Type
 
 export const actor = { type: Text, id: Text }
 
-/** A key that a handler's call got by itself is `isDerived`. `layout` names the Schema of the message. */
+/** A key that comes from the name of the calling work is `isDerived`. `layout` names the Schema of the message. */
 export const key = { text: Text, isDerived: Flag, layout: Text }
 
-/** What a call with an automatic key tells its actor about the attempt that makes it: see `step/Repetitions.ts`. */
-const CallProgress = Struct({
-  /** The row of `keys` that has the counts. */
-  row: Text,
-  attempt: Text,
-  /** How many calls of this class to this actor the attempt has repeated, or has made with an effect. */
-  known: Num,
-  /** How many attempts have failed. */
-  failures: Num,
-  /** False if the call is only checked against the counts, and adds nothing to them. */
-  isCounted: Flag,
-  needsAnswer: Flag
-})
-export type CallProgress = typeof CallProgress.Type
+/** Only a transaction that Synod 0.9.0 has stored has it. */
+const CallProgress = Struct({ row: Text, attempt: Text, known: Num, failures: Num, isCounted: Flag, needsAnswer: Flag })
 
 /** Stored transactions contain it. One byte says which optional fields follow, so it can have eight of those. */
 export const Key = Struct({
   ...key,
-  /** Replaces a derived `text` that depends on the bytes of an earlier message. The `text` still finds a `namedKeyRow`. */
+  /** This field, `progress` and `obstacle` are no longer written. */
   stable: optional(Text),
   minLifetime: optional(Num),
   /** True if Synod has made the key up for a caller from outside. */
   isGenerated: optional(Flag),
   progress: optional(CallProgress),
-  /** Set if the call may only read. It is the detail of the refusal that a call with an effect gets. */
-  obstacle: optional(Text)
+  obstacle: optional(Text),
+  /** The key that an attempt under Synod 0.9.0 or earlier may have used instead. Its `text` finds a `namedKeyRow`. */
+  former: optional(Struct({ text: Text, stable: Text }))
 })
 export type Key = typeof Key.Type
 

@@ -13,6 +13,11 @@ export const originOfSend = (sender: string, unique: string): string => `%s${sen
 export const originOfCall = (sender: string, work?: records.Work): string =>
   originOfSend(sender, work === undefined ? "" : `!${Buffer.from(records.work.encode(work)).toString("base64url")}`)
 
+/** The origin of a part of a transaction that may only read. */
+export const originOfRead = (sender: string): string => originOfSend(sender, "?")
+
+export const isRead = (origin: string | undefined): boolean => senderIn(origin) !== undefined && origin!.endsWith("/?")
+
 export const workIn = (origin: string | undefined): records.Work | undefined => {
   const text = origin?.startsWith("%s") === true ? /\/!([\w-]+)$/.exec(origin)?.[1] : undefined
   return text === undefined ? undefined : records.work.decode(Buffer.from(text, "base64url"))

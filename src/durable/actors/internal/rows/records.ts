@@ -4,7 +4,6 @@
  */
 import * as Schema from "effect/Schema"
 import type { Stored } from "../../../../protocols/durable-actors/Types.js"
-import { CallFormat, FirstCallee } from "./callRecords.js"
 import {
   actor,
   type Layout,
@@ -20,7 +19,7 @@ import {
 
 export * from "./callRecords.js"
 export * from "./keyRecords.js"
-export type { CallProgress, Key, Layout, Trace, Value } from "./layouts.js"
+export type { Key, Layout, Trace, Value } from "./layouts.js"
 
 const { Array: List, Boolean: Flag, Number: Num, optional, String: Text, Struct, TaggedStruct, UndefinedOr } = Schema
 const Bytes = Schema.Uint8Array
@@ -252,7 +251,7 @@ export const waitsRow = layoutOf(List(Struct({ name: Text, firstAt: Num })), 2)
 /** A row `~fence/hash` of `counters`: the lowest number that a client's call may have, and the partition's age when it was set. */
 export const fenceRow = layoutOf(Struct({ number: Num, age: Num }), 2)
 
-/** A row `~job/key` of `counters`: see `jobs/notes.ts`. It stays while the job is a dead letter, if it has a name or has called. */
+/** A row `~job/key` of `counters`: see `jobs/notes.ts`. It stays while the job is a dead letter, if it has a name or `formats`. */
 const JobNote = Struct({
   failures: UndefinedOr(Failures),
   lastError: UndefinedOr(Text),
@@ -263,9 +262,9 @@ const JobNote = Struct({
   streak: UndefinedOr(
     Struct({ digest: Text, count: Num, inputs: List(Struct({ json: UndefinedOr(Text), count: Num })) })
   ),
-  /** Each type that the job has called with keys by content, and then also its own, as they were at the first such call. */
-  formats: List(CallFormat),
-  /** How often an operator has forced it past a migration. Each time, its calls get new automatic keys. */
+  /** The types that Synod 0.9.0 or earlier has called for it with keys by content, with their formats and versions. */
+  formats: List(Schema.Tuple([Text, Text, Num])),
+  /** It is no longer read. */
   generation: Num,
   /** Set once it has called with a key of the application. After a retry without force, no attempt may begin past that time. */
   ownKeys: UndefinedOr(Struct({ trustedUntil: Num, isEnforced: Flag })),
@@ -274,13 +273,13 @@ const JobNote = Struct({
   /** The key of its dead letter, and its actor and its escaped name. `tripwire` names the one that was intact at its end. */
   letter: UndefinedOr(Struct({ key: Text, actorKey: Text, name: UndefinedOr(Text), tripwire: UndefinedOr(Text) }))
 })
-const JobNoteWithCallees = Struct({ ...JobNote.fields, firstCallees: List(FirstCallee) })
-export type JobNote = typeof JobNote.Type & { readonly firstCallees?: ReadonlyArray<FirstCallee> | undefined }
-export const jobNoteRow = layoutsOf<JobNote>(
-  // each codec gets only the notes that are assigned to it
-  { 2: lazy(JobNote), 3: lazy(JobNoteWithCallees) as never },
-  ({ firstCallees }) => firstCallees === undefined ? 2 : 3
-)
+export type JobNote = typeof JobNote.Type
+/** Synod 0.9.0 has written layout 3. */
+const JobNoteWithCallees = Struct({
+  ...JobNote.fields,
+  firstCallees: List(Struct({ kind: Text, key: Text, subject: Text }))
+})
+export const jobNoteRow = layoutsOf<JobNote>({ 2: lazy(JobNote), 3: lazy(JobNoteWithCallees) as never }, () => 2) // it only decodes with 3
 
 /** A row `%j/key` of `actors`: the key of the shard that has this job. */
 export const shelfRow = layoutOf(Text, 2)

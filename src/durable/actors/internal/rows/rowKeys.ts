@@ -126,9 +126,7 @@ export const timeOfReminder = (key: string): number => timeOf(key.slice(prefixOf
 /** Returns a short name of a text, with 78 bits of its SHA-256. */
 export const hashed = (text: string): string => digest("sha256", text, "base64url").slice(0, 13)
 
-/** The row of `keys` in which an actor counts the calls of one piece of work: see `keys/CallCounts.ts`. */
-export const countsKey = (actorKey: string, work: string): string => `${hashed(`${actorKey}/${work}`)}+`
-
+/** True for a row of `keys` in which Synod 0.9.0 has counted the calls of one piece of work. It is no longer read. */
 export const isCountsKey = (key: string): boolean => key.endsWith("+")
 
 export const eventKey = (actorKey: string, number: number): string => `${actorKey}/${ordered(number)}`

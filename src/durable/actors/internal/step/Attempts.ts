@@ -14,18 +14,20 @@ import { Continuations } from "../partition/Continuations.js"
 import { done } from "../partition/Epoch.js"
 import { numberAt } from "../rows/eventNumbers.js"
 import * as records from "../rows/records.js"
+import { Misuse } from "../runtime/Holds.js"
 import { nameOf } from "../runtime/Waits.js"
+import { trustedTypes } from "../schemas/ActorType.js"
 import type { Code, Handlers } from "../types.js"
 import { runOwned } from "./asyncContext.js"
 import { onClockRead, readsDate } from "./clockReads.js"
 import { commit, commitAtOnce, endHandling, type Handled, load, open, type Stepper } from "./commit.js"
 import type { Draft } from "./Draft.js"
 import { type Blocker, CurrentOrigin, type Identity, jobKeyLifetimeMillis, Origin, StartedIn } from "./Origin.js"
-import { readOnlyRefusal } from "./readOnly.js"
 import type { Recording } from "./Recording.js"
 import { Resources } from "./Resources.js"
 import { crashed, type Result, type Running, succeeded } from "./Result.js"
-import { selfOf } from "./self.js"
+import { outsideOfLoops, Rounds } from "./Rounds.js"
+import { selfOf, send } from "./self.js"
 import { isAbandoned, TimedOut } from "./timeouts.js"
 import { labelsOf, traced } from "./tracing.js"
 import { ViewWaits } from "./ViewWaits.js"
@@ -118,12 +120,15 @@ export class Attempts {
       actor: waiters,
       input: draft.input,
       ticket: this.actor.memory.ticket,
-      minKeyLifetime: this.minKeyLifetimeOf(draft)
+      minKeyLifetime: this.minKeyLifetimeOf(draft),
+      send: (to, id, message) => send(draft, to, id, message)
     })
+    if (!trustedTypes.has(type.declared)) origin.rounds = new Rounds()
     if (draft.input.call?.body.isView === true) draft.waits = new ViewWaits()
     const watched = draft.waits?.watch(onClockRead(handler, () => draft.readsTime = true))
     return surrounded(origin.enter(watched ?? handler, draft.owner), {
-      services: [[CurrentOrigin, origin], [StartedIn, origin], [Scope.Scope, scope]],
+      services: [[CurrentOrigin, origin], [StartedIn, origin], [Scope.Scope, scope], outsideOfLoops],
+      observer: origin.rounds,
       annotate: this.annotate ??= annotating(labelsOf(type.name, id)),
       gate: this.gate
     })
@@ -131,10 +136,12 @@ export class Attempts {
 
   /** Continues after the Effect of a handler. */
   private end(input: Handled, tag: string, exit: Exit.Exit<unknown, unknown>): Result | Running {
+    const draft = this.draft!
+    const origin = draft.origin!
+    origin.isCutOff = isAbandoned(exit)
+    if (origin.misuse !== undefined) return this.undo(crashed(origin.misuse))
     if (exit._tag === "Success") return this.finish(input, tag, exit.value)
     const { cause } = exit
-    const draft = this.draft!
-    draft.origin!.isCutOff = isAbandoned(exit)
     if (draft.excess !== undefined) return this.undo(crashed(draft.excess))
     // a concurrent operator adds the interruptions of its other fibers to a failure
     const failure = Cause.hasDies(cause) ? Option.none() : Cause.findErrorOption(cause)
@@ -212,7 +219,9 @@ export class Attempts {
       : done()
     const next = isReply ? returned.next : returned
     const isReadOnly = call?.body.isReadOnly === true
-    if (isReadOnly && (draft.hasEffects || !state.equals(next))) throw readOnlyRefusal(`the change of ${tag}`)
+    if (isReadOnly && (draft.hasEffects || !state.equals(next))) {
+      throw new Misuse({ message: "its call may only read" })
+    }
     draft.change = isReadOnly ? state.fixed(row.state) : state.changeTo(next, draft)
     return outcome
   }

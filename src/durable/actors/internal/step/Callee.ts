@@ -5,8 +5,6 @@ export interface Callee {
   readonly type: ActorType
   readonly key: string
   readonly partition: number
-  /** The part of the actor that a call is about, such as the key of a task. The calls about each part are compared separately. */
-  readonly subject?: string
-  /** Set if it stands for a transaction, whose key it stores. */
-  readonly parts?: ReadonlyArray<Callee>
+  /** Set if users see several actors as one, such as the shards of a kind of task. An attempt has one set of names for them. */
+  readonly family?: string
 }

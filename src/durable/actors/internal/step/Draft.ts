@@ -190,7 +190,7 @@ export class Draft {
     return this.isDeleted || this.rows.length + this.sends.length > 0 || this.parts.some((part) => part?.hasEffects)
   }
 
-  /** True if the answer tells the caller that its automatic key is still unused. */
+  /** True if the answer tells the caller that its derived key is still unused. */
   isKeyUnused = false
 
   /** True if the step so far would write to the store. */

@@ -7,7 +7,7 @@ import type { Identity } from "./Origin.js"
 /** An ask or a tell. Its caller waits for the outcome, so it can be refused. The times are monotonic. */
 export interface Call {
   readonly body: records.BodyOf<"Message">
-  /** Its idempotency key. `isDerived` is true if the runtime has made the key, for a call from a handler or a job. */
+  /** Its idempotency key. `isDerived` is true if it comes from the name of a handler or a job. */
   readonly key: { readonly isDerived: boolean } | undefined
   readonly arrivedAt: number
   readonly deadline: number

@@ -32,7 +32,7 @@ const isInside = (draft: Draft): boolean => {
   return origin === undefined ? (currentOwner() ?? draft.owner) === draft.owner : origin === draft.origin
 }
 
-const send = (draft: Draft, to: Type<never>, id: string, message: Tagged): void => {
+export const send = (draft: Draft, to: Type<never>, id: string, message: Tagged): void => {
   const { actor: { epoch, key }, trace } = draft
   assertName("the id", id)
   const type = typeOf(to.declared)

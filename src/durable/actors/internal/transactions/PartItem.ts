@@ -10,6 +10,7 @@ import { textOf } from "../errors.js"
 import type { Host } from "../Feature.js"
 import type { Principal } from "../hosts/Driver.js"
 import type { Epoch } from "../partition/Epoch.js"
+import { isRead } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import type { Part, Reason } from "../rows/transactions.js"
 import { nameOf } from "../runtime/Waits.js"
@@ -39,7 +40,18 @@ export abstract class PartItem extends Item implements WaitingCall {
   ) {
     super()
     const { caller, id, message, origin, trace, type } = part
-    this.body = { _tag: "Message", type, id, message, isAsk: true, key: undefined, origin, trace, caller }
+    this.body = {
+      _tag: "Message",
+      type,
+      id,
+      message,
+      isAsk: true,
+      key: undefined,
+      origin,
+      trace,
+      caller,
+      isReadOnly: isRead(origin)
+    }
     this.message = message
     this.trace = trace
     this.transactionTimeout = epoch.env.settings.transactionTimeout

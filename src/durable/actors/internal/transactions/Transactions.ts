@@ -82,14 +82,13 @@ export class Transactions implements Feature {
   /** An earlier copy of the call may have begun the transaction at another owner, so nothing is refused before the key is known. */
   private begin(epoch: Epoch, delivery: Delivery, body: records.BodyOf<"Begin">): void {
     const { env, outbox } = this.host
-    const { actorKey, fingerprints, isAnonymous, origin, parts } = body
+    const { actorKey, fingerprints, isAnonymous, key, origin, parts } = body
     const [keys, ledger] = [this.keys.tables.of(epoch), this.ledgers.of(epoch)]
     const deadline = env.tasks.now() + (delivery.call.timeout ?? 0)
     const principal = { deadline, holder: delivery.call.holder }
     const expiry = { at: deadline, onExpired: () => epoch.reply(delivery, { _tag: "Absent" }) }
     const isNew = isAnonymous && !delivery.call.isRetry
-    keys.lookUp(body, { expiry, isNew }, (outcome) => epoch.step({ delivery, outcome }), (found, releaseRow) => {
-      const { key, name } = found
+    keys.lookUp(body, { expiry, isNew }, (outcome) => epoch.step({ delivery, outcome }), (name, releaseRow) => {
       const coordinator = this.coordinators.of(epoch)
       const release = (): void => {
         invariant(!coordinator.open.has(name), "nobody uses the row of a key while its transaction has an attempt")
@@ -99,10 +98,7 @@ export class Transactions implements Feature {
       const beginChain = () => this.chain.calls.of(epoch).begin(name, delivery, client, parts, principal)
       const [isInChain, bytes] = [ledger.state.records.has(name), delivery.call.body.length]
       const shortage = outbox.shortage(() => [{ accounts: accountsOfCall(fingerprints), bytes }])
-      const divergence = found.obstacle === undefined
-        ? undefined
-        : { reason: "KeyReused", detail: found.obstacle } as const
-      const obstacle = isInChain ? undefined : divergence ?? obstacleTo(ledger, shortage, bytes)
+      const obstacle = isInChain ? undefined : obstacleTo(ledger, shortage, bytes)
       if (obstacle !== undefined) epoch.decline(delivery, obstacle.reason, obstacle.detail)
       else if (isInChain || !coordinator.isNeeded(client, parts)) beginChain()
       else if (epoch.status === "serving") {

@@ -2,7 +2,6 @@
 import type { Tagged } from "../../../../actor/declare/internal/messages.js"
 import type { Part as GivenPart } from "../../../../actor/declare/internal/transactions.js"
 import type { Declared } from "../../../../actor/declare/internal/types.js"
-import { reuseOf } from "../keys/KeyTable.js"
 import { assertListed, type Environment } from "../partition/Environment.js"
 import type { Key, Value } from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
@@ -50,12 +49,10 @@ export const encodeParts = (
   })
 }
 
-export const reusedKey = (key: Pick<Key, "isDerived" | "text">): string =>
-  key.isDerived
-    ? reuseOf({ key, message: { tag: "transaction" } })
-    : `the key ${
-      JSON.stringify(key.text)
-    } belongs to a transaction with other parts; give each new transaction a new key`
+export const reusedKey = ({ isDerived, text }: Pick<Key, "isDerived" | "text">): string =>
+  isDerived
+    ? "an earlier attempt has made a transaction of other messages under its name. Give this one a name of its own"
+    : `the key ${JSON.stringify(text)} belongs to a transaction with other parts; give each new transaction a new key`
 
 /** Returns why these parts cannot form a transaction. That can depend on data, as when a buyer is also the seller. */
 export const flawOf = (

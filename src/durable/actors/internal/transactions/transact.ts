@@ -3,32 +3,24 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { Buffer } from "node:buffer"
-import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
+import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
 import * as Spans from "../../../../fibers/Spans.js"
 import { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
-import {
-  answerOf,
-  awaitFormats,
-  type CallOptions,
-  checkOptions,
-  cutOff,
-  keyOfCaller,
-  oversizeOf,
-  type Target,
-  tooLarge
-} from "../calls/calls.js"
+import { answerOf, awaitFormats, cutOff, oversizeOf, type Target, tooLarge } from "../calls/calls.js"
 import { awaitJoinedRows } from "../calls/deliverWaiting.js"
+import { fromWork, type Terms, unmarked } from "../calls/fromWork.js"
+import { type CallOptions, checkOptions, keyIn, saysHowOften } from "../calls/options.js"
 import { answerExpired, Refused, StepFailed } from "../errors.js"
 import { digestOf, isSameMessage } from "../keys/digest.js"
 import { nameOfParts } from "../keys/marks.js"
 import type { Node } from "../node.js"
+import { originOfRead } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { actorKey, hashed, partitionOf } from "../rows/rowKeys.js"
 import { type Fingerprint, type Result, type Transacted, transactionType } from "../rows/transactions.js"
-import type { Callee } from "../step/Callee.js"
-import { CurrentOrigin, type DerivedKey, type Origin } from "../step/Origin.js"
+import { CurrentOrigin } from "../step/Origin.js"
 import { corrected } from "./hot.js"
 import { type Encoded, encodeParts, flawOf, reusedKey } from "./parts.js"
 
@@ -63,24 +55,47 @@ interface Request {
   readonly deadline: number
 }
 
+/**
+ * The first transaction under a name counts, whatever its messages were. Returns the outcomes of that one at the positions of the
+ * present parts: first those with the same actors, and then the others in their order.
+ */
+const rearranged = ({ begin, parts }: Request, { fingerprints: first, result }: Transacted) => {
+  const positions = first.map(({ actor }) => begin.fingerprints.findIndex((one) => one.actor === actor))
+  const free = parts.map((_, i) => i).filter((i) => !positions.includes(i))
+  const places = positions.map((position) => position < 0 ? free.shift()! : position)
+  const outcomes = outcomesIn(result).map(([i, outcome]) => [places[i]!, outcome] as const)
+  const fits = ([i, outcome]: (typeof outcomes)[number]) =>
+    !("value" in outcome) || outcome.value.tag === parts[i]!.message.tag
+  return first.length === parts.length && outcomes.every(fits) ? outcomes.toSorted(([a], [b]) => a - b) : undefined
+}
+
 /** The owner of the key may lack the types of the parts. So it returns the fingerprints, and the caller compares them. */
-const compared = ({ begin, deadline, node, parts }: Request, { fingerprints: first, result }: Transacted) => {
-  const own = begin.fingerprints
-  const detail = () => reusedKey(begin.key)
-  const reused = Effect.suspend(() => Effect.fail(new Refused({ reason: "KeyReused", detail: detail() })))
-  if (first.length !== own.length || first.some(({ actor }, i) => actor !== own[i]!.actor)) return reused
-  const outcomes = outcomesIn(result)
+const compared = (request: Request, transacted: Transacted) => {
+  const { begin: { fingerprints: own, key }, deadline, node, parts } = request
+  const first = key.isDerived ? [] : transacted.fingerprints
+  const reused = Effect.suspend(() => Effect.fail(new Refused({ reason: "KeyReused", detail: reusedKey(key) })))
+  const hasSameActors = first.length === own.length && first.every(({ actor }, i) => actor === own[i]!.actor)
+  const outcomes = key.isDerived
+    ? rearranged(request, transacted)
+    : hasSameActors
+    ? outcomesIn(transacted.result)
+    : undefined
+  if (outcomes === undefined) return reused
   const written = [
     ...first.map(({ format }, i) => [parts[i]!.type, { format }] as const),
     ...outcomes.flatMap(([i, outcome]) => "value" in outcome ? [[parts[i]!.type, outcome.value] as const] : [])
   ]
   return Effect.flatMap(
     awaitFormats(node, deadline, written),
-    () => isSameRequest(node, parts, own, first) ? Effect.succeed(outcomes) : reused
+    () => key.isDerived || isSameRequest(node, parts, own, first) ? Effect.succeed(outcomes) : reused
   )
 }
 
-const answersOf = ({ node, parts }: Request, outcomes: ReturnType<typeof outcomesIn>): Answers =>
+const answersOf = (
+  { node, parts }: Request,
+  outcomes: ReturnType<typeof outcomesIn>,
+  onMisuse: () => Effect.Effect<never>
+): Answers =>
   Effect.forEach(outcomes, ([position, outcome]): Effect.Effect<unknown, unknown> => {
     const target = targetOf(node, parts[position]!)
     switch (outcome._tag) {
@@ -91,6 +106,7 @@ const answersOf = ({ node, parts }: Request, outcomes: ReturnType<typeof outcome
       case "Crashed":
         return Effect.fail(new StepFailed({ detail: outcome.detail }))
       case "Refused":
+        if (outcome.reason === "Misuse") return onMisuse()
         return Effect.fail(
           new Refused({ reason: outcome.reason === "Unknown" ? "Unsupported" : outcome.reason, detail: outcome.detail })
         )
@@ -133,72 +149,17 @@ const exchange = (
   })
 }
 
-/** Each part follows the earlier sends of the job's actor. A key without a result is given to the next equal transaction. */
-const inJob = (
-  request: Request,
-  body: Uint8Array,
-  origin: Origin,
-  derived: DerivedKey,
-  fiber: AnyFiber,
-  first: Effect.Effect<void, Refused>
-): Answers => {
-  const { begin, deadline, node, node: { env: { tasks } }, parts } = request
-  const timeout = deadline - tasks.now()
-  const gates = Effect.forEach(
-    parts,
-    (part) => origin.gate(derived, deadline, undefined, targetOf(node, part)),
-    { discard: true }
-  )
-  let end: number | undefined = deadline
-  const counted = Effect.suspend(() =>
-    origin.send(derived, { fiber, needsAnswer: false, timeout }, (fields) => {
-      const next = {
-        ...request,
-        begin: { ...begin, key: { ...begin.key, ...fields } },
-        deadline: end ?? tasks.now() + timeout
-      }
-      end = undefined
-      return exchange(next, records.body.encode(next.begin), origin.actorKey)
-    })
-  )
-  return first.pipe(
-    Effect.andThen(gates),
-    Effect.andThen(begin.key.isDerived ? counted : exchange(request, body, origin.actorKey)),
-    Effect.flatMap((outcome) => Effect.map(compared(request, outcome), (outcomes) => ({ outcome, outcomes }))),
-    Effect.onExit((exit) =>
-      Effect.sync(() => {
-        const last = exit._tag === "Success" ? exit.value.outcomes[0]![1] : undefined
-        if (exit._tag === "Failure" || "detail" in last!) origin.reuse(derived)
-        else origin.settle(derived, { ...last!, isKeyUnused: exit.value.outcome.isKeyUnused === true })
-      })
-    ),
-    Effect.flatMap(({ outcomes }) => answersOf(request, outcomes))
-  )
-}
-
 /** The order of the list changes nothing that a transaction does, so its key and its result must not depend on it either. */
 const sorted = (parts: ReadonlyArray<Encoded>): ReadonlyArray<Encoded> =>
   parts.toSorted((a, b) => a.part.actor < b.part.actor ? -1 : 1)
     .map((one, position) => ({ ...one, part: { ...one.part, position } }))
 
-/** Returns what stands for a transaction as a callee. Those with the same actors are compared, because one may undo another. */
-const holderOf = (node: Node, home: string, parts: ReadonlyArray<Encoded>): Callee => ({
-  type: parts[0]!.type,
-  key: home,
-  partition: partitionOf(home, node.env.store.partitions),
-  subject: hashed(JSON.stringify(parts.map(({ part }) => part.actor))),
-  parts: parts.map((part) => targetOf(node, part))
-})
-
 const inHandler =
   "a handler cannot wait for a transaction, whose parts may need its actor. Use self.transaction, or a job"
 
-export const transact = (
-  node: Node,
-  given: ReadonlyArray<unknown>,
-  options: CallOptions | undefined,
-  isWrapped = false
-): Answers =>
+const line = (options: string) => `DurableActor.transaction(parts, ${options})`
+
+export const transact = (node: Node, given: ReadonlyArray<unknown>, options: CallOptions = {}): Answers =>
   withFiber((fiber): Answers => {
     const { env, env: { settings, tasks } } = node
     checkOptions(options, "ask")
@@ -207,59 +168,60 @@ export const transact = (
     const origin = current?.isEnded === false ? current : undefined
     if (origin?.isOfStep === true) throw new Error(inHandler)
     const span = settings.tracing ? Spans.realSpan(fiber.cache.span) : undefined
-    const { caller, key: name } = options ?? {}
-    const listed = encodeParts(env, given, { caller, origin: origin?.ofCalls, trace: span && Spans.toTrace(span) })
+    const isRead = origin !== undefined && !saysHowOften(options)
+    const listed = encodeParts(env, given, {
+      caller: options.caller,
+      origin: isRead ? originOfRead(origin.actorKey) : origin?.ofCalls,
+      trace: span && Spans.toTrace(span)
+    })
     const parts = sorted(listed)
     const flaw = flawOf(parts.map(({ part }) => part))
     const oversize = flaw === undefined ? oversizeOf(options) : Effect.fail(new Refused(flaw))
     if (oversize !== undefined || parts.length === 0) return oversize ?? Effect.succeed([])
-    const timeout = options?.timeout === undefined ? settings.timeout : clampedMillis(options.timeout)
-    const text = name === undefined ? undefined : caller === undefined ? name : keyOfCaller(caller, name)
+    const title = `the transaction of ${parts.map(({ message }) => message.tag).join(", ")}`
+    const refuseUnmarked = () => origin!.refuse(unmarked(title, line))
+    // only a part with an answer can be a read
+    if (isRead && parts.some(({ message, type }) => !type.has("success", message.tag))) return refuseUnmarked()
+
+    const timeout = options.timeout === undefined ? settings.timeout : clampedMillis(options.timeout)
+    const key = keyIn(options)
+    const hasKey = key !== undefined || (!isRead && (origin?.job?.uniqueName ?? (origin && options.once)) !== undefined)
     // all transactions of one key meet in one partition, whatever their parts are
-    const home = actorKey(
-      transactionType,
-      text === undefined && origin === undefined ? env.unique() : hashed(text ?? origin!.actorKey)
-    )
-    if (origin?.job?.around !== undefined && !isWrapped) {
-      const types = parts.map(({ type }) => type)
-      const first = text === undefined ? origin.noteCall(holderOf(node, home, parts)) : undefined
-      return origin.job.around(transact(node, given, options, true), types, options?.timeout !== undefined, first)
+    const home = actorKey(transactionType, hasKey ? hashed(key ?? origin!.actorKey) : env.unique())
+    const send = ({ minLifetime, text = key }: Terms, onAnswer?: (outcome: records.Outcome) => void): Answers => {
+      const isAnonymous = text === undefined
+      const begin = {
+        _tag: "Begin",
+        actorKey: home,
+        key: { text: text ?? "", isDerived: text !== key, layout: "", minLifetime, isGenerated: isAnonymous },
+        isAnonymous,
+        origin: origin?.ofCalls,
+        fingerprints: parts.map(fingerprintOf),
+        parts: parts.map(({ part }) => part)
+      } as const
+      const [body, most] = [records.body.encode(begin), Math.floor(settings.maxStepBytes / 4)]
+      if (body.length > most) return tooLarge("the transaction", body.length, most, "bytes")
+      const request = { node, parts, begin, deadline: tasks.now() + timeout }
+      // each part follows the joined rows and the earlier sends to its actor
+      const targets = parts.map((part) => targetOf(node, part))
+      const waits = [
+        ...targets.flatMap((target) => awaitJoinedRows(target, fiber, timeout) ?? []),
+        ...targets.flatMap((target) => origin?.gate(target, request.deadline) ?? [])
+      ]
+      return (waits.length === 0 ? Effect.void : Effect.all(waits, { discard: true })).pipe(
+        Effect.andThen(exchange(request, body, origin?.actorKey)),
+        Effect.flatMap((outcome) => {
+          onAnswer?.(outcome)
+          return compared(request, outcome)
+        }),
+        Effect.flatMap((outcomes) => answersOf(request, outcomes, refuseUnmarked)),
+        Effect.map((all) => listed.map(({ part }) => all[parts.findIndex((one) => one.part.actor === part.actor)]))
+      )
     }
-    const derived = origin?.keyForAll(
-      holderOf(node, home, parts),
-      parts.map(({ message, part, type }) => ({ key: part.actor, type, message })),
-      timeout,
-      text !== undefined
-    )
-    const isDerived = text === undefined && derived !== undefined
-    const isAnonymous = text === undefined && !isDerived
-    const begin = {
-      _tag: "Begin",
-      actorKey: home,
-      key: {
-        text: text ?? derived?.text ?? "",
-        isDerived,
-        layout: "",
-        minLifetime: origin?.minKeyLifetime,
-        isGenerated: isAnonymous
-      },
-      isAnonymous,
-      origin: origin?.ofCalls,
-      fingerprints: parts.map(fingerprintOf),
-      parts: parts.map(({ part }) => part)
-    } as const
-    const [body, most] = [records.body.encode(begin), Math.floor(settings.maxStepBytes / 4)]
-    if (body.length > most) return tooLarge("the transaction", body.length, most, "bytes")
-    const request = { node, parts, begin, deadline: tasks.now() + timeout }
-    const rows = parts.flatMap((part) => awaitJoinedRows(targetOf(node, part), fiber, timeout) ?? [])
-    const first = rows.length === 0 ? Effect.void : Effect.all(rows, { discard: true })
-    const answers = origin !== undefined ? inJob(request, body, origin, derived!, fiber, first) : first.pipe(
-      Effect.andThen(exchange(request, body)),
-      Effect.flatMap((outcome) => compared(request, outcome)),
-      Effect.flatMap((outcomes) => answersOf(request, outcomes))
-    )
-    return Effect.map(
-      answers,
-      (all) => listed.map(({ part }) => all[parts.findIndex((one) => one.part.actor === part.actor)])
-    )
+    if (origin === undefined) return send({})
+    const types = parts.map(({ type }) => type)
+    const read = Effect.suspend(() => send({}))
+    if (isRead) return origin.job?.around?.(read, types, options) ?? read
+    const callee = { type: types[0]!, key: home, partition: partitionOf(home, env.store.partitions) }
+    return fromWork(origin, fiber, { callee, types, title, message: given, options, timeout }, send)
   })

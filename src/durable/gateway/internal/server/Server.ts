@@ -312,7 +312,7 @@ export class Gateway {
       message,
       isAsk ? "ask" : "execute",
       options,
-      order && originOfOrdered(order)
+      { outsideOrigin: order && originOfOrdered(order) }
     ).pipe(
       Effect.matchEffect({
         onSuccess: (answer) => Effect.succeed(isAsk ? codecs.success.encode(answer) : "null"),

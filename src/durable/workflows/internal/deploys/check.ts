@@ -102,7 +102,6 @@ class Check {
       const objection = this.absence(actorId, stored.state) ??
         (yield* replay.with(engine.find(workflow, stored.state.version)!))
       for (const [patch, applies] of replay.link.history.patches) if (!applies) tally.patches.add({ workflow, patch })
-      for (const activity of replay.unfinishedCallers) tally.activities.add({ workflow, activity })
       for (const { name } of stored.entries.filter(isOutsideSignal)) {
         if (!replay.link.history.received.has(keys.deferred(name))) tally.signals.add({ workflow, signal: name })
       }

@@ -5,7 +5,6 @@ import * as Durations from "../../../../time/Durations.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import type { Environment } from "../../../actors/internal/partition/Environment.js"
 import type { Epoch } from "../../../actors/internal/partition/Epoch.js"
-import { isMigrated } from "../../../actors/internal/rows/jobNotes.js"
 import { actorKey } from "../../../actors/internal/rows/rowKeys.js"
 import { Origin } from "../../../actors/internal/step/Origin.js"
 import { Driver } from "../driver/Driver.js"
@@ -14,6 +13,7 @@ import type { Engine, Registration } from "../Engine.js"
 import { anyKey, describeKey, type Entry, executionIdIn, isSleep, type State, typeName } from "../execution/data.js"
 import { Block, Interrupt, Read, Rest, Resume, Signal, Write } from "../execution/declaration.js"
 import { Body } from "../run/Body.js"
+import { formerCalls } from "../run/calls.js"
 import { type Line, Link } from "../run/Link.js"
 import { instanceOf } from "../run/operations.js"
 import { placeOf } from "../run/Place.js"
@@ -47,8 +47,6 @@ export class Replay implements Line {
   readonly awaitEntry = (): Effect.Effect<number> => Effect.never
   readonly isCurrent = (): boolean => false
   readonly link = new Link(this, 0)
-  /** The activities that have called actors and will run again. Their calls are recognized only by the same messages. */
-  readonly unfinishedCallers = new Set<string>()
   private objection: Objection | undefined = undefined
   /** When the body came to the end of the history. */
   private endedAt: number | undefined = undefined
@@ -56,11 +54,7 @@ export class Replay implements Line {
 
   constructor(private readonly engine: Engine, private readonly env: Environment, private readonly stored: Stored) {
     this.maxValueBytes = maxValueBytesOf(env)
-    for (const entry of stored.entries) {
-      this.link.history.add(entry)
-      if (entry.kind === "calls") this.unfinishedCallers.add(entry.name)
-      else if (entry.kind === "activity") this.unfinishedCallers.delete(entry.name)
-    }
+    for (const entry of stored.entries) this.link.history.add(entry)
   }
 
   readonly ask = <Q extends Tagged & AnyRequest>(request: Q): Effect.Effect<Success<Q>> =>
@@ -91,18 +85,6 @@ export class Replay implements Line {
     return waits.find((key) => key !== anyKey && !isSleep(key) && !asked.has(key))
   }
 
-  /** An activity that has called actors would call them again, and a migration of their messages changes the keys. */
-  private migratedCall(run: Run): string | undefined {
-    const [{ latest, pins }, held] = [run.history, heldActivities(run)]
-    for (const [name, { formats, position }] of pins) {
-      const found = formats.find((one) => isMigrated(this.env.types, one))
-      if (found === undefined || latest.force > position || !held.includes(name)) continue
-      return `the unfinished activity ${name} has called ${found[0]} under version ${found[2]}, whose messages this ` +
-        "release migrates, so its calls could not be recognized. Let the activity finish first"
-    }
-    return undefined
-  }
-
   /** Looks at the body behind its history. Returns false, after a pause, if it may still ask for more. */
   private judge(): Effect.Effect<boolean> {
     const { body: { exit }, run } = this.current!
@@ -112,10 +94,8 @@ export class Replay implements Line {
     const isOver = exit !== undefined || run.stop !== undefined
     const patience = lost !== undefined ? this.engine.settings.replayTimeout : run.questions.isEmpty ? settleMillis : 0
     if (!isOver && elapsed < patience) return Effect.as(Durations.sleep(Math.min(1 + elapsed, maxPauseMillis)), false)
-    // a further attempt has no entry for its calls, because it shares the keys of the first
-    for (const name of heldActivities(run)) if (run.history.pins.has(name)) this.unfinishedCallers.add(name)
-    const migrated = this.migratedCall(run)
-    if (migrated !== undefined) this.objection ??= { kind: "blocked", cause: migrated }
+    const [former] = heldActivities(run).flatMap((name) => formerCalls(run.history, name) ?? [])
+    if (former !== undefined) this.objection ??= { kind: "blocked", cause: former }
     const isFailure = exit?._tag === "Failure" && !this.current!.body.hasSuspended
     const hasWaited = this.stored.state.status === "waiting"
     if (lost !== undefined || (hasWaited && isFailure)) {

@@ -30,11 +30,6 @@ export interface CheckReport {
   /** The patches for which open executions take the earlier path, or would with this release. */
   readonly patches: ReadonlyArray<{ readonly workflow: string; readonly patch: string; readonly open: number }>
   /**
-   * The unfinished activities that have called actors. They will run again with this release, and a message whose content it has
-   * changed is refused with `KeyReused`. The check runs no activity, so it cannot see that.
-   */
-  readonly activities: ReadonlyArray<{ readonly workflow: string; readonly activity: string; readonly open: number }>
-  /**
    * The signals that open executions hold, and have not read. The check cannot see whether the code that they have still to reach
    * waits for these names.
    */
@@ -50,13 +45,10 @@ export interface CheckReport {
   readonly gaps: ReadonlyArray<string>
 }
 
-/** Maximum number of versions, of patches, of activities, and of signals. */
+/** Maximum number of versions, of patches, and of signals. */
 const maxNames = 1_000
 
 const kinds = ["blocked", "diverted", "unchecked"] as const
-
-const condition = "the activities below will run again, and must send the same messages as before. A message with " +
-  "other content is refused with KeyReused. The check cannot see that"
 
 const conditionOfSignals = "the signals below are stored and unread, so this release must still wait for each under " +
   "that name. The check cannot see that"
@@ -84,7 +76,6 @@ export class Tally {
   private readonly counts = { passed: 0, blocked: 0, diverted: 0, unchecked: 0 }
   readonly versions = new Counts<CheckReport["versions"][number]>("versions", this.gaps)
   readonly patches = new Counts<CheckReport["patches"][number]>("patches", this.gaps)
-  readonly activities = new Counts<CheckReport["activities"][number]>("unfinished activities", this.gaps)
   readonly signals = new Counts<CheckReport["signals"][number]>("unread signals", this.gaps)
   private readonly findings: Array<CheckReport["findings"][number]> = []
 
@@ -102,17 +93,12 @@ export class Tally {
     const gaps = [...this.gaps]
     const versions = this.versions.sorted
     const patches = this.patches.sorted
-    const activities = this.activities.sorted
     const signals = this.signals.sorted
     const findings = kinds.flatMap((kind) => this.findings.filter((one) => one.kind === kind))
     const _tag = blocked + diverted > 0 ? "Unsafe" : unchecked + gaps.length > 0 ? "Incomplete" : "Safe"
     const message = [
       `${_tag}: ${counts.open} open, ${passed} passed, ${blocked} blocked, ${diverted} diverted, ${unchecked} unchecked`,
       ...gaps,
-      ...activities.length > 0 ? [condition] : [],
-      ...activities.map(({ activity, open, workflow }) =>
-        `the activity ${JSON.stringify(activity)} of ${workflow}: ${open} unfinished after calls of actors`
-      ),
       ...signals.length > 0 ? [conditionOfSignals] : [],
       ...signals.map(({ open, signal, workflow }) =>
         `the signal ${JSON.stringify(signal)} of ${workflow}: ${open} unread`
@@ -127,6 +113,6 @@ export class Tally {
       ...kinds.filter((kind) => counts[kind] > this.maxFindings)
         .map((kind) => `${kind}: ${counts[kind] - this.maxFindings} more (maxFindings)`)
     ].join("\n")
-    return { _tag, message, counts, versions, patches, activities, signals, findings, gaps }
+    return { _tag, message, counts, versions, patches, signals, findings, gaps }
   }
 }

@@ -5,6 +5,7 @@ import type { ExecutionName } from "../../../../cluster/contract/actors/executio
 import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
 import { call, readValue, targetOf } from "../../../actors/internal/calls/calls.js"
 import { deliverWaiting } from "../../../actors/internal/calls/deliverWaiting.js"
+import { eachAttempt } from "../../../actors/internal/calls/options.js"
 import { hasHadEffect3 } from "../../../actors/internal/deploys/workflowEditions.js"
 import { briefOf, OperationRefused, type Refused, type StepFailed } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
@@ -125,7 +126,7 @@ export const revisionOf = ({ length, startedAt }: State): string => `${Math.floo
 /** Makes one call of its actor. */
 export const ask = <Q extends Tagged & AnyRequest>({ target }: Stored, request: Q) =>
   // its Schema has decoded the answer, and it declares no failure
-  call(target, request, "ask", undefined) as Effect.Effect<Success<Q>, Refused | OutcomeUnknown | StepFailed>
+  call(target, request, "ask", eachAttempt) as Effect.Effect<Success<Q>, Refused | OutcomeUnknown | StepFailed>
 
 export const historyOf = (stored: Collections): Reading<ReadonlyArray<Entry>> =>
   Effect.gen(function*() {

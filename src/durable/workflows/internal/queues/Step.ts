@@ -6,17 +6,16 @@ import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import { generationPrefix, hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { sortKeyOf } from "../../../actors/internal/rows/sortKeys.js"
-import { withCallee } from "../../../actors/internal/step/FirstCallees.js"
-import { isOmission } from "../../../actors/internal/step/Repetitions.js"
+import { addDeadLetter } from "../../../actors/internal/step/deadLetters.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
 import { queuePrefix } from "../execution/data.js"
 import { Execution, ItemTroubled, Signal } from "../execution/declaration.js"
 import { defectExit } from "../exits.js"
+import { otherPayloadOf } from "../payloads.js"
 import {
   Due,
   type Ending,
   type Item,
-  type NoteCallee,
   type Offer,
   type Renew,
   type RetryItem,
@@ -60,23 +59,36 @@ export class Step {
   }
 
   offer(offer: Offer): Effect.Effect<boolean | string> {
+    if (draftOf(this.self).input.source === "send") return this.offerOfStep(offer)
     if (offer.key !== "") return this.offerWithId(offer)
     const id = draftOf(this.self).actor.epoch.env.unique()
     return Effect.map(this.offerWithId({ ...offer, id, key: hashed(id) }), (isStored) => isStored && id)
+  }
+
+  /** Nobody gets the answer to the offer of a handler. So it may exceed `maxItems`, and a refused one becomes a dead letter. */
+  private offerOfStep(offer: Offer): Effect.Effect<boolean | string> {
+    return Effect.tap(this.offerWithId(offer, Infinity), (answer) =>
+      Effect.sync(() => {
+        const subject = `the item ${JSON.stringify(offer.id)} of the queue ${JSON.stringify(this.self.id)}`
+        if (answer !== true) {
+          addDeadLetter(this.self, offer, `an offer was refused, because ${otherPayloadOf(subject, "id")}`)
+        }
+      }))
   }
 
   private offerWithId(
     { delay, digest, element, id, key, reopens, waiter }: Pick<
       Offer,
       "delay" | "digest" | "element" | "id" | "key" | "reopens" | "waiter"
-    >
+    >,
+    maxItems = this.settings.maxItems
   ): Effect.Effect<boolean | string> {
     return Effect.gen({ self: this }, function*() {
       const known = yield* this.load(key, true)
       if (known !== undefined && !(reopens && hasEnded(known))) return answerToRepetition(known.digest, digest)
       const mark = digest === undefined || reopens ? Option.none() : yield* this.self.collections.marks.get(key)
       if (Option.isSome(mark)) return answerToRepetition(mark.value, digest)
-      if (this.state.unfinished >= this.settings.maxItems) return false
+      if (this.state.unfinished >= maxItems) return false
       if (known !== undefined) yield* this.reopen(key)
       yield* this.add({ delay, digest, element, id, key, waiter }, this.next())
       return true
@@ -91,15 +103,11 @@ export class Step {
     return Effect.gen({ self: this }, function*() {
       const known = yield* this.load(key, true)
       if (known !== undefined && known.status !== "failed") return
-      const mayOmit = Option.exists(
-        yield* this.self.collections.failed.get(key),
-        ({ cause }) => isOmission("item", cause)
-      )
       yield* this.reopen(key)
       yield* this.add(
         { delay: 0, digest: known?.digest, element, id, key, waiter: null },
         known?.position ?? this.next(),
-        { ...mayOmit && { mayOmit }, firstCallees: known?.firstCallees }
+        known
       )
     })
   }
@@ -113,7 +121,7 @@ export class Step {
   private add(
     { delay, digest, element, id, key, waiter }: Pick<Offer, "delay" | "digest" | "element" | "id" | "key" | "waiter">,
     position: number,
-    leave: Pick<Item, "firstCallees" | "mayOmit"> = {}
+    earlier?: Item
   ): Effect.Effect<void> {
     const item: Item = {
       id,
@@ -121,10 +129,10 @@ export class Step {
       position,
       lease: 0,
       attempts: 0,
-      maxAttempts: 0,
+      maxAttempts: earlier?.maxAttempts ?? 0,
       waiter,
       digest,
-      ...leave
+      namesCalls: earlier?.namesCalls
     }
     this.self.collections.elements.set(key, element)
     this.state = { ...this.state, unfinished: this.state.unfinished + 1 }
@@ -145,7 +153,9 @@ export class Step {
       if (this.ahead !== undefined) yield* this.ahead.forTake(key, firstKeys)
       const item = Option.getOrThrow(yield* items.get(key))
       const [lease, attempt] = [this.next(), item.attempts + 1]
-      this.lease(key, { ...item, lease, attempts: attempt, maxAttempts, renewals: undefined })
+      // each take has stored the `maxAttempts` of its worker
+      const namesCalls = item.namesCalls ?? item.maxAttempts === 0
+      this.lease(key, { ...item, lease, attempts: attempt, maxAttempts, renewals: undefined, namesCalls })
       return {
         taken: {
           key,
@@ -155,8 +165,7 @@ export class Step {
           waiter: item.waiter,
           position: item.position,
           row: this.rowOf(key),
-          mayOmit: attempt === 1 ? item.mayOmit : undefined,
-          firstCallees: item.firstCallees,
+          isFormer: !namesCalls,
           element: Option.getOrThrow(yield* elements.get(key))
         },
         event
@@ -171,14 +180,6 @@ export class Step {
       this.lease(key, renewed(item))
       if (trouble !== undefined) this.report(item, trouble, isFailing)
       return Effect.succeed(item.isWithdrawn === true ? "withdrawn" : "held")
-    })
-  }
-
-  /** It counts also after the lease, because the call of that worker still takes effect. */
-  noteCallee({ callee, key, position }: NoteCallee): Effect.Effect<void> {
-    return Effect.map(this.load(key, false), (item) => {
-      if (item?.position !== position) return
-      this.self.collections.items.set(key, { ...item, firstCallees: withCallee(item.firstCallees, callee) })
     })
   }
 
@@ -198,6 +199,7 @@ export class Step {
         return this.makeReady(key, returned)
       }
       const failed = cleared(item)
+      if (outcome === "former calls") return this.giveUp(key, { ...item, namesCalls: true }, cause)
       if (item.waiter?.isHeld === true) return this.hold(key, failed, cause, Math.min(delay, maxHeldMillis))
       return item.attempts >= item.maxAttempts || delay === Infinity
         ? this.giveUp(key, item, cause)
@@ -383,10 +385,9 @@ export class Step {
   }
 
   private end(key: string, item: Item, status: "done" | "failed"): void {
-    const firstCallees = status === "failed" ? item.firstCallees : undefined
     this.self.collections.elements.remove(key)
     this.state = { ...this.state, unfinished: this.state.unfinished - 1 }
-    this.keep(key, { ...item, status, lease: 0, waiter: null, firstCallees }, this.settings.retention)
+    this.keep(key, { ...item, status, lease: 0, waiter: null }, this.settings.retention)
   }
 
   private giveUp(key: string, item: Item, cause: string): Effect.Effect<void> {

@@ -13,6 +13,7 @@ import * as Durations from "../../../../time/Durations.js"
 import type { Target } from "../../../actors/internal/calls/calls.js"
 import { briefOf, Refused } from "../../../actors/internal/errors.js"
 import { stuckFailures } from "../../../actors/internal/jobs/troubles.js"
+import { holdsOf } from "../../../actors/internal/runtime/Holds.js"
 import { type Running, RunningWork } from "../../../actors/internal/runtime/Shutdown.js"
 import { secondsOf } from "../../../actors/internal/runtime/Waits.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
@@ -26,7 +27,7 @@ import { persistently } from "../retries.js"
 import { RetryWatch } from "../RetryWatch.js"
 import { ask } from "./calls.js"
 import { type Lease, Renew } from "./declaration.js"
-import { originOfItem } from "./origin.js"
+import { FormerCalls, ItemHeld, originOfItem } from "./origin.js"
 import { isWanted } from "./owners.js"
 import { stopNotice } from "./Suspects.js"
 
@@ -54,8 +55,10 @@ const isInOtherWork = (fiber: AnyFiber): boolean =>
 export class Work implements Running {
   /** How the work has ended. The worker itself may have been interrupted before that. */
   exit: Exit.Exit<unknown, unknown> | undefined = undefined
-  /** True if the work has not begun, because its execution is paused. */
+  /** True if the item goes back without using up an attempt, because its execution is paused or it is held. */
   isPostponed = false
+  /** Set if the item must be given up for the calls of an earlier version. */
+  formerCalls: FormerCalls | undefined = undefined
   /** True if it has had its time to finish at a stop. */
   private isCutOff = false
   private renewal: AnyFiber | undefined = undefined
@@ -136,7 +139,7 @@ export class Work implements Running {
       if (count >= stuckFailures) this.failure = `keeps failing: ${briefOf(error)}`
       tasks.warn(`retries ${id}`, `${this.describe()} has failed, and is retried: ${detailOfCause(Cause.fail(error))}`)
     })
-    const watched = observed(Effect.provideService(this.withKeys(effect, rounds), CurrentItem, this), {
+    const watched = observed(Effect.provideService(this.withOrigin(effect, rounds), CurrentItem, this), {
       hasSpan: () => true,
       onFailure: (fiber, cause) => {
         rounds.onFailure(fiber, cause)
@@ -161,16 +164,33 @@ export class Work implements Running {
     })
   }
 
-  /** Gives its calls of actors automatic keys. A take inside a handler is a part of that step, and has the keys of the step. */
-  private withKeys<A, E, R>(work: Effect.Effect<A, E, R>, rounds: Rounds): Effect.Effect<A, E, R> {
+  /** Gives its calls of actors their origin. A take inside a handler is a part of that step. */
+  private withOrigin<A, E, R>(work: Effect.Effect<A, E, R>, rounds: Rounds): Effect.Effect<A, E, R> {
     return Effect.flatMap(Effect.serviceOption(CurrentOrigin), (outer) => {
       if (Option.exists(outer, ({ isEnded, isOfStep }) => isOfStep && !isEnded)) return work
-      const origin = originOfItem(this.queue, this.item)
+      const { item, queue, queue: { node: { env } } } = this
+      const origin = originOfItem(queue, item)
+      const [holds, kind] = [holdsOf(env), `the worker of the queue ${JSON.stringify(queue.id)}`]
+      const hold = (message: string) => {
+        this.isPostponed = this.formerCalls === undefined
+        return Effect.die(new ItemHeld({ message }))
+      }
+      const known = holds?.causeOf(kind, origin.workName)
+      if (known !== undefined) return hold(known)
+
       origin.rounds = rounds
+      const attempt = Effect.provideService(origin.enter(work), CurrentOrigin, origin)
       const end = Effect.sync(() => {
         origin.isEnded = true
       })
-      return Effect.ensuring(Effect.provideService(origin.attempt(work), CurrentOrigin, origin), end)
+      return Effect.flatMap(Effect.exit(Effect.ensuring(attempt, end)), (exit) => {
+        const { misuse } = origin
+        if (misuse === undefined) return exit
+        if (holds === undefined) return Effect.die(misuse)
+        if (misuse instanceof FormerCalls) return hold((this.formerCalls = misuse).message)
+        env.tasks.crashed(queue.key, `${this.describe()} is held until a release corrects it`, Cause.die(misuse))
+        return hold(holds.add(kind, origin.workName, misuse))
+      })
     })
   }
 

@@ -12,7 +12,6 @@ import * as Standstill from "../../../../time/Standstill.js"
 import { type Target, targetOf } from "../../../actors/internal/calls/calls.js"
 import { textOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
-import { Omission } from "../../../actors/internal/step/Repetitions.js"
 import type { QueueStore, TakeOptions } from "../stores.js"
 import { Claim, release } from "./Claim.js"
 import { type Lease, Queue, Take } from "./declaration.js"
@@ -83,7 +82,7 @@ export class Workers {
           node.env.shutdown.onBegin.delete(work.onShutdown)
           const report = work.isPostponed
             ? release(queue, taken, this.settings.lease)
-            : this.settle(loop, queue, taken, work.exit ?? exit, options)
+            : this.settle(loop, work, work.exit ?? exit, options)
           return Effect.map(Standstill.finalizer(report), () => removals.forEach((remove) => remove()))
         })
         const { value }: { readonly value?: unknown } = JSON.parse(taken.element)
@@ -130,16 +129,17 @@ export class Workers {
 
   private settle(
     loop: Loop,
-    queue: Target,
-    taken: Lease,
+    { formerCalls, item: taken, queue }: Work,
     exit: Exit.Exit<unknown, unknown>,
     { fatalIn, retryDelay }: TakeOptions
   ) {
     if (Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)) return release(queue, taken)
     const { attempt, id, key, lease } = taken
     return Effect.gen({ self: this }, function*() {
-      const fatal = Exit.isFailure(exit) ? omissionIn(exit.cause) ?? fatalIn?.(exit.cause) : undefined
-      const message = Exit.isFailure(exit)
+      const fatal = Exit.isFailure(exit) ? fatalIn?.(exit.cause) : undefined
+      const message = formerCalls !== undefined
+        ? { outcome: "former calls" as const, cause: formerCalls.message, delay: 0 }
+        : Exit.isFailure(exit)
         ? {
           outcome: "failure" as const,
           cause: textOf(fatal ?? exit.cause),
@@ -152,10 +152,4 @@ export class Workers {
       return Effect.sync(() => queue.node.env.tasks.warn(`queue ${queue.id}`, text, Cause.fail(error)))
     }))
   }
-}
-
-/** Each further attempt would do the work again, and leave out the same calls. */
-const omissionIn = (cause: Cause.Cause<unknown>): Error | undefined => {
-  const error = Cause.squash(cause)
-  return error instanceof Omission ? new Error(error.causeFor("item")) : undefined
 }

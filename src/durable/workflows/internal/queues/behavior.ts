@@ -67,7 +67,6 @@ export const behaviorOf = (settings: Settings) => {
       Settle: (state, message) => answer(state, (step) => step.settle(message)),
       SettleAndTake: (state, message) =>
         answer(state, (step) => Effect.andThen(step.settle(message), step.take(message))),
-      NoteCallee: (state, message) => answer(state, (step) => step.noteCallee(message)),
       Withdraw: (state, message) => answer(state, (step) => step.withdraw(message)),
       RetryItem: (state, message) => Effect.map(run(self, state, (step) => step.retry(message)), ({ next }) => next),
       Due: (state, message) => Effect.map(run(self, state, (step) => step.due(message)), ({ next }) => next)

@@ -6,17 +6,14 @@ import { call, type CallOptions, type Target } from "../../../actors/internal/ca
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { keyless } from "../run/calls.js"
 
-/**
- * An automatic key would give the next attempt of a job or an activity a lease that has ended. The call of a handler keeps its
- * origin, which lets it follow the earlier steps of its actor.
- */
+/** The call of a handler keeps its origin, which lets it follow the earlier steps of its actor. */
 export const ask = <Q extends Tagged & AnyRequest>(
   target: Target,
   request: Q,
   options?: CallOptions
 ): Effect.Effect<Success<Q>, Error> =>
   Effect.flatMap(Effect.serviceOption(CurrentOrigin), (found) => {
-    const once = call(target, request, "ask", options) as Effect.Effect<Success<Q>, Error> // its Schema has decoded it
+    const once = call(target, request, "ask", { ...options, eachAttempt: true }) as Effect.Effect<Success<Q>, Error> // its Schema has decoded it
     const origin = Option.getOrUndefined(found)
     return origin === undefined || origin.isOfStep ? once : Effect.provideService(once, CurrentOrigin, keyless(origin))
   })

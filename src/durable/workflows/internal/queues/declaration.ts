@@ -9,7 +9,6 @@
 import * as Schema from "effect/Schema"
 import { Message, Request } from "../../../../actor/declare/Actor.js"
 import { make, map } from "../../../../actor/declare/DurableActor.js"
-import { FirstCallee } from "../../../actors/internal/rows/callRecords.js"
 
 const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
 
@@ -36,9 +35,8 @@ const Item = Schema.Struct({
   mostRenewals: Schema.optional(Int),
   /** That of its payload, if the application has chosen its id. */
   digest: Schema.optional(Text),
-  /** True if an operator has accepted that it leaves out calls of its earlier attempts. */
-  mayOmit: Schema.optional(Flag),
-  firstCallees: Schema.optional(Schema.Array(FirstCallee))
+  /** True if no worker has had it under Synod 0.9.0, or if the operator has been told of that. */
+  namesCalls: Schema.optional(Flag)
 })
 export type Item = typeof Item.Type
 
@@ -52,8 +50,8 @@ const Lease = Schema.Struct({
   /** These two tell it from any other item with its id. `row` is the key of its row in the store. */
   position: Schema.optional(Int),
   row: Schema.optional(Text),
-  mayOmit: Schema.optional(Flag),
-  firstCallees: Schema.optional(Schema.Array(FirstCallee))
+  /** True if a worker has had it under Synod 0.9.0. */
+  isFormer: Schema.optional(Flag)
 })
 export type Lease = typeof Lease.Type
 
@@ -82,18 +80,13 @@ export class Renew extends Request("Renew", {
   payload: { key: Text, lease: Int, trouble: Schema.optional(Text), isFailing: Flag },
   success: Schema.Literals(["held", "withdrawn", "lost"])
 }) {}
-/** The worker of the item at this position is about to call an actor. */
-export class NoteCallee extends Request("NoteCallee", {
-  payload: { key: Text, position: Int, callee: FirstCallee },
-  success: Schema.Void
-}) {}
 /** No further attempt begins, also if the offer has still to arrive. Answers with true while a worker has the item. */
 export class Withdraw extends Request("Withdraw", { payload: { key: Text, id: Text }, success: Flag }) {}
 /** A failure has a `cause`, and the `delay` of the next attempt. `Infinity` gives the item up. An interruption may have a `delay`. */
 const ending = {
   key: Text,
   lease: Int,
-  outcome: Schema.Literals(["success", "failure", "interruption"]),
+  outcome: Schema.Literals(["success", "failure", "interruption", "former calls"]),
   cause: Text,
   delay: Num
 }
@@ -118,7 +111,7 @@ const State = Schema.Struct({ unfinished: Int, counter: Int, event: Num, failed:
 export type State = typeof State.Type
 
 export const Queue = make("WorkflowQueue", {
-  messages: [Offer, Take, Renew, Settle, Withdraw, SettleAndTake, NoteCallee],
+  messages: [Offer, Take, Renew, Settle, Withdraw, SettleAndTake],
   private: [Due, RetryItem],
   state: State,
   initial: () => ({ unfinished: 0, counter: 0, event: 0 }),
@@ -132,6 +125,7 @@ export const Queue = make("WorkflowQueue", {
     /** The digests of the items whose retention has ended, and whose ids must never be taken again. */
     marks: map(Text, Text)
   },
+  removed: ["NoteCallee", "items.mayOmit", "items.firstCallees"],
   events: Schema.Literal("ready"),
   keptEvents: 1
 })

@@ -4,10 +4,12 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import { call, targetOf } from "../../../actors/internal/calls/calls.js"
+import { unmarked } from "../../../actors/internal/calls/fromWork.js"
+import { type Frequency, saysHowOften } from "../../../actors/internal/calls/options.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
-import { runningOrigin } from "../../../actors/internal/step/Origin.js"
+import { type Origin, runningOrigin } from "../../../actors/internal/step/Origin.js"
 import { CaptureDefects, isInterruptible } from "../effectWorkflows.js"
 import { keys, queuePrefix } from "../execution/data.js"
 import { jsonWithin } from "../exits.js"
@@ -43,11 +45,21 @@ const expectSame = Effect.fnUntraced(function*({ id, name }: OfferOptions, json:
   return yield* Effect.die(new Error(`an offer was refused, because ${otherPayloadOf(subject, "id")}`))
 })
 
-/** Effect generates another id in each attempt of a job or a handler. Without one, the automatic key of the call recognizes the offer. */
-const sendWithoutId = Effect.fnUntraced(function*(node: Node, { delay, name, reopens }: OfferOptions, element: string) {
+/** How often the offer of this fiber takes effect. Effect's own `offer` has no such option. */
+export class OfferFrequency extends Context.Service<OfferFrequency, Frequency & { readonly item: unknown }>()(
+  "synod/ActorQueues/Frequency"
+) {}
+
+/** Effect generates another id in each attempt, so the queue chooses one. */
+const sendWithoutId = Effect.fnUntraced(function*(node: Node, origin: Origin, options: OfferOptions, element: string) {
+  const { delay, name, reopens } = options
   const message = new Offer({ key: "", id: "", element, delay, reopens, waiter: null })
-  const target = { ...targetOf(node, Queue, name), subject: "" }
-  const id = yield* (call(target, message, "ask", undefined) as Effect.Effect<string | false, Error>) // its Schema has decoded it
+  const { item: given, ...frequency } = Option.getOrUndefined(yield* Effect.serviceOption(OfferFrequency)) ?? {}
+  const title = `the offer to the queue ${JSON.stringify(name)}`
+  const wording = { title, line: (text: string) => `ActorQueues.offer(queue, item, ${text})`, keyName: "id" }
+  if (!saysHowOften(frequency)) return yield* origin.refuse(unmarked(title, wording.line, "id"))
+  const answer = call(targetOf(node, Queue, name), message, "ask", frequency, { given, wording })
+  const id = yield* (answer as Effect.Effect<string | false, Error>) // its Schema has decoded it
   if (id === false) return false
   const current = yield* Effect.serviceOption(CurrentOffer)
   if (Option.isSome(current)) current.value.id = id
@@ -64,16 +76,18 @@ const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["wai
     } catch (error) {
       return Effect.die(new Error(`an item of the queue ${name} cannot be stored as JSON: ${briefOf(error)}`))
     }
-    if (!isCustomId && waiter === null && origin?.hasEarlierRules === false) {
-      return sendWithoutId(node, options, element)
+    if (!isCustomId && waiter === null && origin?.job !== undefined) {
+      return sendWithoutId(node, origin, options, element)
     }
 
     // the history of its execution remembers an item that has a waiter
     const hasDigest = isCustomId && waiter === null
     const { value: json }: { readonly value?: unknown } = hasDigest ? JSON.parse(element) : {}
     const digest = hasDigest ? digestOf(json) : undefined
+    const offer = new Offer({ key: hashed(key), id, element, delay, reopens, waiter, digest })
+    if (origin?.step !== undefined) return Effect.sync(() => (origin.step!.send(Queue, name, offer), true))
     return Effect.flatMap(
-      ask(targetOf(node, Queue, name), new Offer({ key: hashed(key), id, element, delay, reopens, waiter, digest })),
+      ask(targetOf(node, Queue, name), offer),
       (answer) => typeof answer === "string" ? expectSame(options, json, answer) : Effect.succeed(answer)
     )
   })

@@ -14,6 +14,7 @@ import {
 import type * as Schema from "effect/Schema"
 import { storedCodec } from "../../../../network/codec/effect3/decoding.js"
 import type { QueueStore } from "../stores.js"
+import { ItemHeld } from "./origin.js"
 
 export type Services = PersistedQueueFactory | PersistedQueueStore
 
@@ -24,6 +25,12 @@ const fatalIn = (cause: Cause.Cause<unknown>): Error | undefined =>
   isDeadLetterCause(cause)
     ? new Error("its worker cannot decode it", { cause: Reflect.get(Object(Cause.squash(cause)), "cause") })
     : undefined
+
+const skippingHeld = <A, E, R>(take: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.catchCause(
+    take,
+    (cause) => Cause.squash(cause) instanceof ItemHeld ? skippingHeld(take) : Effect.failCause(cause)
+  )
 
 const itemSchemas = new WeakMap<object, Schema.Top>()
 
@@ -67,7 +74,8 @@ export const servicesOf = (own: QueueStore): Context.Context<Services> => {
         (queue, home) => ({
           ...queue,
           offer: (...given) => own.withSchema(queue.offer(...given), options.schema),
-          take: (f, ...rest) => Effect.andThen(own.enter(home), queue.take((...item) => own.watch(f(...item)), ...rest))
+          take: (f, ...rest) =>
+            Effect.andThen(own.enter(home), skippingHeld(queue.take((...item) => own.watch(f(...item)), ...rest)))
         })
       )
   })

@@ -66,11 +66,10 @@ export class Compensations {
       Effect.suspend(() => {
         if (!run.isEnding) return finalizer(exit)
         const after = step === undefined ? -1 : this.positionOf(step)
-        run.uses.beginFinalizer(`finalizer ${after}.${index}`)
+        run.uses.beginFinalizer(origin.part = `finalizer ${after}.${index}`)
         const earlier = history.compensated.find((one) => one.after === after && one.index === index)
-        // equal calls are numbered across all compensations, so these are made again, and take no second effect
-        if (earlier !== undefined && !earlier.hasCalls) return Effect.sync(() => this.ended.push(earlier))
-        const [taken, calls] = [turns.taken, origin.keys.length]
+        if (earlier !== undefined) return Effect.sync(() => this.ended.push(earlier))
+        const [taken, calls] = [turns.taken, origin.changes]
         return Effect.onExit(Effect.suspend(() => finalizer(exit)), (result) =>
           Effect.sync(() =>
             this.ended.push({
@@ -78,7 +77,7 @@ export class Compensations {
               index,
               undoes: isCompensation && exit._tag === "Failure",
               results: this.turnsSince(taken).map((turn) => this.positionOf(turn)),
-              hasCalls: origin.keys.length > calls,
+              hasCalls: origin.changes > calls,
               hasFailed: result._tag === "Failure" && Cause.hasDies(result.cause)
             })
           ))

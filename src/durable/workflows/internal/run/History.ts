@@ -1,7 +1,4 @@
 /** The history of an execution as a run has it in memory, arranged for the questions of a replay. */
-import type { FirstCallee } from "../../../actors/internal/rows/callRecords.js"
-import type { JobNote } from "../../../actors/internal/rows/records.js"
-import { type Stored, withCallee } from "../../../actors/internal/step/FirstCallees.js"
 import {
   type Compensation,
   type Entry,
@@ -40,13 +37,14 @@ export interface Cue extends Turn {
   readonly sleep?: { readonly name: string; readonly millis: number }
 }
 
-/** An element of the value of an entry `calls`. The first one may have a callee. */
-export type Pin = readonly [type: string, format: string, version: number, callee?: FirstCallee]
+/** An element of the value of an entry `calls`. Synod 0.9.0 and earlier have written a format. */
+type CalledType = readonly [type: string, format?: string]
 
-/** The Schemas with which an activity has first called each type of actors. The keys of its calls depend on them. */
-export interface Pins {
-  readonly formats: JobNote["formats"]
-  readonly firstCallees: Stored
+/** The types of actors that an activity has changed. */
+interface Calls {
+  readonly types: ReadonlySet<string>
+  /** True if the keys of its calls have come from their content. */
+  readonly hasFormerKeys: boolean
   /** The number of times that an operator has let its calls take effect again. */
   readonly generation: number
   readonly position: number
@@ -112,7 +110,7 @@ export class History {
    */
   private freshPatches: ReadonlyArray<Trace> = []
   /** By the names of the activities. */
-  readonly pins = new Map<string, Pins>()
+  readonly calls = new Map<string, Calls>()
   /** How often a restart has found each activity undone, so that its effects must happen again. */
   readonly renewals = new Map<string, number>()
   /** The positions of the latest `resume`, of the latest one that lets calls be repeated, and of the latest entry from outside. */
@@ -204,7 +202,7 @@ export class History {
       case "calls":
         if (value === "[]") this.renewals.set(name, (this.renewals.get(name) ?? 0) + 1)
         this.addBegun(keys.activity(name, 1), turn, position)
-        return this.pin(name, JSON.parse(value), number, position)
+        return this.addCalls(name, JSON.parse(value), number, position)
       case "interrupt":
         return void (this.interruption = {
           position: this.interruption?.position ?? position,
@@ -338,11 +336,13 @@ export class History {
     if (turn.isFinal !== true) this.turnsOfBody = this.turns.length
   }
 
-  private pin(activity: string, added: ReadonlyArray<Pin>, generation: number, position: number): void {
-    const earlier = this.pins.get(activity)
+  private addCalls(activity: string, added: ReadonlyArray<CalledType>, generation: number, position: number): void {
+    const earlier = this.calls.get(activity)
     const kept = earlier?.generation === generation ? earlier : undefined
-    const formats = added.map(([name, format, version]) => [name, format, version] as const)
-    const firstCallees = withCallee(kept?.firstCallees, added[0]?.[3])
-    this.pins.set(activity, { formats: [...kept?.formats ?? [], ...formats], firstCallees, generation, position })
+    const types = new Set([...kept?.types ?? [], ...added.map(([type]) => type)])
+    // a wait for a rate limit may take its turn again
+    const hasFormerKeys = kept?.hasFormerKeys === true ||
+      added.some(([type, format]) => format !== undefined && type !== "WorkflowRateLimit")
+    this.calls.set(activity, { types, hasFormerKeys, generation, position })
   }
 }

@@ -42,7 +42,7 @@ export const placeOf = (origin: Origin | undefined) => {
     onKey: (key: string | undefined) => void (job && (job.title = `${keyPrefixOf(key)}its run`)),
     /** Sets what is asked for the trouble of the job. */
     onDiagnose: (f: () => Diagnosis | undefined) => void (attempt && (attempt.diagnose = f)),
-    /** Lets the automatic keys of these calls be deleted early. Call it when the execution has ended. */
+    /** Lets the keys of these calls be deleted early. Call it when the execution has ended. */
     retire: (calls: Origin) => attempt?.services.spentKeys.add(calls, 0)
   }
 }

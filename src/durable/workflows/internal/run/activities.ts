@@ -26,7 +26,7 @@ import {
 import { clockPrefix, entryOf, executionIdOfUse, isSleep, keys, type Turn } from "../execution/data.js"
 import { type AnyExit, defectExit, encodeValue, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
 import { intercept } from "../finalizers.js"
-import { isForced, originOfActivity } from "./calls.js"
+import { originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
 import { instanceWithin, isolated } from "./isolation.js"
 import { blockForOrder, decoded, inTask, nested, resultOf } from "./operations.js"
@@ -63,14 +63,6 @@ const executeEncoded = (activity: AnyActivity): Effect.Effect<unknown, unknown, 
             : Effect.die(new BlockingDefect(`${unstorable(activity, cause)}. ${remedy}`))
       )
   })
-}
-
-/** Returns a defect if an activity has relied on a call that an earlier attempt may have undone. */
-const assertWhole = (run: Run, { name, origin }: Running): Effect.Effect<never> | undefined => {
-  const omission = origin.repetitions?.omission
-  if (omission === undefined || isForced(run, name)) return undefined
-  const remedy = "If nothing was undone, resume the execution with force. The activity then runs once more"
-  return Effect.die(new BlockingDefect(`the activity ${name} has run, but ${omission}. ${remedy}`))
 }
 
 /**
@@ -156,7 +148,7 @@ const perform = (
     if (run.isUnderWay(key) || run.history.results.has(key) || run.isAbandoned) return Effect.succeed("taken")
     const instance = instanceWithin(run.setup.instance)
     setIdOfUse(run, instance, use)
-    const origin = originOfActivity(run, { name, attempt, turn }, use, (stop) => nested(scene, run.halt(stop)))
+    const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
     const isNap = isSleep(key) && (within === undefined || within.name.startsWith(rateLimiterPrefix))
     const firstStart = within?.firstStart ?? run.history.firstStarts.get(key) ?? Infinity
     run.starts.onBegin(key)
@@ -196,7 +188,7 @@ const perform = (
     const isGivenUp = () => running.isGivenUp && ownExit !== undefined
     const assertNoCompensation = watchCompensations(run, running)
     const execute = withFiber((fiber) => (running.fiber = fiber, origin.enter(encodedOf(run, activity, fiber)))).pipe(
-      Effect.tap(() => assertWhole(run, running) ?? assertNoCompensation),
+      Effect.tap(assertNoCompensation),
       Effect.catchCause((cause) => {
         ownExit = Exit.failCause(cause)
         // Effect compares this id with that of the instance around it, to see whether `Activity.retry` handles the failure

@@ -1,31 +1,19 @@
 /**
- * The calls that a workflow makes to actors. A replay skips the recorded activities, so the automatic keys count within one
- * activity, and not within the job. They are the same in each of its attempts, and last as long as the execution.
+ * The calls that a workflow makes to actors. A replay skips the recorded activities, so each use of an activity is a piece of work
+ * of its own, and so is each compensation. The keys of its calls are the same in all its attempts, and last as long as the execution.
  */
 import * as Effect from "effect/Effect"
-import { Refused } from "../../../actors/internal/errors.js"
-import { isUncounted } from "../../../actors/internal/jobs/callKeys.js"
-import { contentOf } from "../../../actors/internal/keys/digest.js"
-import type { FirstCallee } from "../../../actors/internal/rows/callRecords.js"
-import { isMigrated } from "../../../actors/internal/rows/jobNotes.js"
+import { saysHowOften } from "../../../actors/internal/calls/options.js"
 import type { ActorType } from "../../../actors/internal/schemas/ActorType.js"
-import { ageOf } from "../../../actors/internal/schemas/manifests.js"
-import type { Callee } from "../../../actors/internal/step/Callee.js"
-import { withCallee } from "../../../actors/internal/step/FirstCallees.js"
 import { Origin, type RunningJob } from "../../../actors/internal/step/Origin.js"
-import { isDivergence } from "../../../actors/internal/step/Repetitions.js"
-import { compensations, entryOf, keys, type Turn } from "../execution/data.js"
+import { compensations, entryOf, type Turn } from "../execution/data.js"
 import { persistently } from "../retries.js"
-import type { Pin } from "./History.js"
+import type { History } from "./History.js"
 import type { Stop } from "./phases.js"
 import type { Run } from "./Run.js"
-import { assertKeys, type Use } from "./Uses.js"
 
 /** A run retires the keys of at most this many activities early. The others expire after the execution has been deleted. */
 const maxOrigins = 1_000
-
-/** The failures of an activity are its earlier attempts times this, plus the runs that have died. Each job counts those anew. */
-const maxDeaths = 2 ** 12
 
 interface Caller {
   readonly name: string
@@ -33,135 +21,66 @@ interface Caller {
   readonly turn: Turn | null
 }
 
-/** Stores the Schemas on which the keys of an activity's calls depend, and its first callees, before such a call leaves. */
-const pin = (
-  run: Run,
-  { attempt, name, turn }: Caller,
-  types: ReadonlyArray<ActorType>,
-  callee: FirstCallee | undefined,
-  halt: (stop: Stop) => Effect.Effect<never>
-) =>
-  Effect.gen(function*() {
-    const { history, setup: { origin: { epoch: { env } }, place } } = run
-    const pins = history.pins.get(name)
-    const migrated = pins?.formats.find((one) => isMigrated(env.types, one))
-    const called = (type: string, version: number) => `the activity ${name} has called ${type} under version ${version}`
-    if (migrated !== undefined && history.latest.force < pins!.position) {
-      const advice = "Undo what those calls have done, and resume the execution with force. They then take effect again"
-      const change = "whose messages have been migrated since, so its calls cannot be recognized"
-      return yield* halt({ _tag: "Block", cause: `${called(migrated[0], migrated[2])}, ${change}. ${advice}` })
-    }
-    const formats = migrated === undefined ? pins?.formats ?? [] : []
-    const added = [...new Set(types)].filter((type) => !formats.some(([other]) => other === type.name))
-    for (const type of types) {
-      const [, format, version] = formats.find(([other]) => other === type.name) ?? []
-      if (format === undefined) continue
-      const first = yield* persistently(Effect.suspend(() => env.formats.fetch(type, { format })), {
-        report: place.report,
-        isTransient: () => true
-      })
-      if (ageOf("message", (first ?? type).manifest, type.manifest) !== "later") continue
-      return yield* halt({ _tag: "Block", cause: `${called(type.name, version!)}, and needs a host with that version` })
-    }
-    if (added.length === 0 && withCallee(pins?.firstCallees, callee) === pins?.firstCallees) return
-    // a callee of a known type repeats the pin of that type, because the first pin of a type counts
-    const listed = (added.length > 0 ? added : types.slice(0, 1)).map((
-      { format, manifest: { version }, name },
-      i
-    ): Pin => i === 0 && callee !== undefined ? [name, format, version, callee] : [name, format, version])
-    const value = JSON.stringify(listed)
-    const number = (pins?.generation ?? 0) + Number(migrated !== undefined)
-    // the turn shows a replay that the activity has begun. A later attempt follows a result, which shows that too
-    yield* run.record(entryOf("calls", { name, number, value, turn: attempt === 1 ? turn : null }))
-  }).pipe(Effect.orDie)
+type Halt = (stop: Stop) => Effect.Effect<never>
 
-/** The names of the activities whose origins a run keeps. */
-const names = new WeakMap<Origin, string>()
-
-/**
- * Returns an activity that may have undone a call of this one. It has begun between two attempts, in the code that retries them, and
- * may have changed the same actor. If it has run before this run, only the type of its actors is known.
- */
-const laterCaller = (run: Run, { attempt, name }: Caller, { key, type }: Callee): string | undefined => {
-  const { history: { firstStarts, pins, results }, origins, uses } = run
-  const { position } = pins.get(name)!
-  const ends = Array.from({ length: attempt - 1 }, (_, i) => results.get(keys.activity(name, i + 1))?.position ?? -1)
-  const from = ends.find((end) => end > position) ?? position
-  const until = firstStarts.get(keys.activity(name, attempt)) ?? Infinity
-  return [...pins].find(([other, its]) => {
-    if (its.position <= position || !its.formats.some(([called]) => called === type.name)) return false
-    // an activity inside another one has no start
-    const began = firstStarts.get(keys.activity(other, 1)) ?? its.position
-    if (began < from || began > until || uses.isBesideRetry(name, other)) return false
-    const known = origins.filter((origin) => names.get(origin) === other)
-    return known.length === 0 || known.some(({ repetitions }) => repetitions?.mayHaveChanged(key))
-  })?.[0]
+/** Returns why an activity must not change actors again, if an earlier version of Synod has given its calls their keys. */
+export const formerCalls = ({ calls, latest }: History, name: string): string | undefined => {
+  const known = calls.get(name)
+  return known?.hasFormerKeys === true && latest.force < known.position
+    ? `the activity ${name} has called ${
+      [...known.types].join(", ")
+    } under Synod 0.9.0 or earlier, and those calls cannot ` +
+      "be recognized. Undo what they have done, and resume the execution with force. Each call that had no key then takes effect again"
+    : undefined
 }
 
-const undoneBy = (name: string, later: string): string =>
-  `the activity ${name} is retried, and repeats a call that takes no effect again. The activity ${later} has since called the ` +
-  `same actor. If that has undone the call, restart the execution, retry with Activity.retry, and put Activity.CurrentAttempt into the name ${name}`
+/** Records the types of actors that an activity changes, before the first such call leaves. Operators and restarts read that. */
+const record = (run: Run, { attempt, name, turn }: Caller, types: ReadonlyArray<ActorType>, halt: Halt) =>
+  Effect.suspend(() => {
+    const cause = formerCalls(run.history, name)
+    if (cause !== undefined) return halt({ _tag: "Block", cause })
+    const { generation = 0, hasFormerKeys = false, types: known } = run.history.calls.get(name) ?? {}
+    const added = new Set(types.map((type) => type.name).filter((type) => hasFormerKeys || known?.has(type) !== true))
+    if (added.size === 0) return Effect.void
+    const value = JSON.stringify(Array.from(added, (type) => [type]))
+    const number = generation + Number(hasFormerKeys)
+    // the turn shows a replay that the activity has begun. A later attempt follows a result, which shows that too
+    return run.record(entryOf("calls", { name, number, value, turn: attempt === 1 ? turn : null }))
+  })
 
-/** True if a resume with force has said that the calls of this activity so far stand. */
-export const isForced = ({ history }: Run, name: string): boolean =>
-  history.latest.force > (history.pins.get(name)?.position ?? Infinity)
-
-const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<never>, check?: () => void): Origin => {
+const originOf = (run: Run, caller: Caller, halt: Halt, check?: () => void): Origin => {
   const { name } = caller
-  const { history, setup: { incarnation, origin: { actorKey, epoch, job }, place } } = run
+  const { history, setup: { incarnation, link, origin: { actorKey, epoch, job }, place } } = run
   let isKept = false
-  // all compensations run again, whichever has died
-  const deaths = name === compensations ? 0 : Math.min(job?.failures ?? 0, maxDeaths - 1)
+  let serial = 0
   const own: RunningJob = {
-    isUncounted: isUncounted(incarnation),
-    get failures() {
-      return isForced(run, name) ? 0 : (caller.attempt - 1) * maxDeaths + deaths
-    },
-    onRepetition: (callee) => {
-      const later = caller.attempt === 1 || isForced(run, name) ? undefined : laterCaller(run, caller, callee)
-      if (later === undefined) return Effect.void
-      return halt({ _tag: "Block", cause: `${undoneBy(name, later)}. Otherwise resume it with force` })
-    },
     work: () => ({ partition: epoch.partition, actor: actorKey }),
-    contentOf: (type, message) => {
-      const { formats, generation } = history.pins.get(name)! // `around` has stored them
-      const format = formats.find(([other]) => other === type.name)?.[1] ?? type.format
-      return `${contentOf(type, message, epoch.env.formats.of(type, { format }))}-${generation}`
-    },
-    firstCallees: () => isForced(run, name) ? undefined : history.pins.get(name)?.firstCallees,
-    // the job itself stores no note for these calls
-    gate: (callee, deadline) => job!.gate(callee, deadline, false),
-    around: (call, types, hasTimeout, first) => {
+    gate: (callee, deadline) => job!.gate(callee, deadline),
+    uniqueName: () => `${link.run}/${caller.attempt}/${serial++}/${epoch.env.tasks.mode.ofHost(epoch.env)?.unique()}`,
+    hold: ({ message }) => halt({ _tag: "Block", cause: `a call of the activity ${name} is refused: ${message}` }),
+    around: (call, types, options) => {
       check?.()
       if (!isKept && run.origins.length < maxOrigins) run.origins.push(origin)
       isKept = true
       // the loss of a host must not fail the activity, because the workflow would then undo valid work
-      const patient = hasTimeout ? call : persistently(call, { report: place.report, isOver: () => origin.isCutOff })
+      const patient = options.timeout !== undefined
+        ? call
+        : persistently(call, { report: place.report, isOver: () => origin.isCutOff })
       const whole = name === compensations ? run.busy(patient) : patient
-      // a failure would undo the execution, although the earlier call stands
-      const checked = Effect.catch(whole, (error) =>
-        error instanceof Refused && isDivergence(error.detail)
-          ? halt({ _tag: "Block", cause: `a call of the activity ${name} is refused: ${error.detail}` })
-          : Effect.fail(error))
-      return Effect.andThen(pin(run, caller, types, first, halt), checked)
+      return saysHowOften(options) ? Effect.andThen(record(run, caller, types, halt), whole) : whole
     }
   }
-  const identity = () => ({ name: `${actorKey}/${incarnation}/${name}` })
+  // a restart by an operator begins a new generation
+  const identity = () => ({ name: `${actorKey}/${incarnation}/${name}/${history.calls.get(name)?.generation ?? 0}` })
   const origin: Origin = new Origin(epoch, actorKey, identity, undefined, own)
   origin.rounds = run.uses.rounds
-  names.set(origin, name)
   return origin
 }
 
 /** `halt` ends the run from within the activity. */
-export const originOfActivity = (
-  run: Run,
-  caller: Caller,
-  use: Use,
-  halt: (stop: Stop) => Effect.Effect<never>
-): Origin => originOf(run, caller, halt, () => assertKeys(use))
+export const originOfActivity = (run: Run, caller: Caller, halt: Halt): Origin => originOf(run, caller, halt)
 
-/** All compensations run again after a crash, so their calls can be counted together. */
+/** Of the body, only the compensations may call. */
 export const originOfBody = (run: Run): Origin =>
   originOf(run, { name: compensations, attempt: 1, turn: null }, (stop) => run.halt(stop), () => {
     if (run.isEnding) return
@@ -171,6 +90,6 @@ export const originOfBody = (run: Run): Origin =>
     )
   })
 
-/** Returns an origin that gives calls no keys. The engine's own messages can be repeated without. */
-export const keyless = ({ actorKey, epoch, hasEarlierRules }: Origin): Origin =>
-  Object.assign(new Origin(epoch, actorKey, () => ({ name: "" })), { isEnded: true, hasEarlierRules })
+/** Returns an origin for the engine's own messages, which can be repeated and belong to no work. */
+export const keyless = ({ actorKey, epoch }: Origin): Origin =>
+  Object.assign(new Origin(epoch, actorKey, () => ({ name: "" })), { isEnded: true })

@@ -319,12 +319,12 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
  */
 export const patch = (scene: Scene, instance: Instance, name: string): Effect.Effect<boolean> => {
   const { run } = scene
-  const { history: { ending, patches, pins }, setup: { earlier }, turns } = run
+  const { history: { calls, ending, patches }, setup: { earlier }, turns } = run
   const key = keys.patch(name)
   const turn = run.turnOf(scene, instance)
   const answer = () => patches.get(name)!
   if (patches.has(name)) return Effect.map(run.mark(key, turn, undefined), answer)
-  const hasCompensated = run.isEnding && (pins.get(compensations)?.position ?? Infinity) < run.firstLength
+  const hasCompensated = run.isEnding && (calls.get(compensations)?.position ?? Infinity) < run.firstLength
   const mayHavePassed = turns.isReplaying || (scene.within?.isRepeated ?? hasCompensated) ||
     (turns.taken === turns.recorded && (earlier.hasWaited || ending !== undefined))
   if (!mayHavePassed) return Effect.map(run.mark(key, turn, entryOf("patch", { name, number: 1, turn })), answer)

@@ -3,7 +3,7 @@ import { deadLetterOf } from "../../../../durable/actors/internal/errors.js"
 import { digestOf, isSameMessage } from "../../../../durable/actors/internal/keys/digest.js"
 import { reuseOf } from "../../../../durable/actors/internal/keys/KeyTable.js"
 import type { Refusal } from "../../../../durable/actors/internal/rows/records.js"
-import { type Call, unpack } from "../tasks/Task.js"
+import { type Call } from "../tasks/Task.js"
 import { type Cells, keyOf, type Pending } from "./cells.js"
 import { expiryOf, introduceKey } from "./expiry.js"
 import type { Move } from "./Move.js"
@@ -27,8 +27,8 @@ const repeated = (move: Move, pending: Pending, first: Cells["key"]): string => 
   const { isAsk, key, message, to } = call
   const { type } = move.application.types.get(to.type)!
   const digest = digestOf(type, messageOf(move, to, first.message))
-  const detail = !isSameMessage(type, messageOf(move, to, message), { digest, format: undefined })
-    ? reuseOf({ key: key!, message: unpack(type, message) })
+  const detail = !key!.isDerived && !isSameMessage(type, messageOf(move, to, message), { digest, format: undefined })
+    ? reuseOf({ key: key! })
     : first.outcome === undefined && isAsk
     ? deadLetterOf(message[0])
     : undefined

@@ -84,13 +84,13 @@ export interface Call {
   readonly message: Packed
   readonly isAsk: boolean
   readonly caller?: string | undefined
+  readonly isReadOnly?: true | undefined
   /** A task knows only the end of a derived key. The rules put the name of its message or job before it. */
   readonly key?: { readonly text: string; readonly isDerived: boolean } | undefined
 }
 
 /** Returns the part of a derived key that does not depend on its task. */
-export const endOfKey = (text: string, tag: string): string =>
-  text.includes(lastingMark) ? text : text.slice(text.lastIndexOf(`/${tag}/`))
+export const endOfKey = (text: string): string => text.includes(lastingMark) ? text : text.slice(text.indexOf("\0"))
 
 /** Returns the messages of a call, each with its actor. */
 export const messagesOf = (call: Call): ReadonlyArray<Pick<Call, "message" | "to">> => call.parts ?? [call]

@@ -148,11 +148,12 @@ export const waitOf = (body: records.Body): Wait | undefined => {
   if (body._tag === "Poll") return { _tag: "Poll", to: { type: body.type, id: body.id }, after: body.after }
   if (body._tag === "Begin") return { _tag: "Call", call: callOfBegin(body) }
   if (body._tag !== "Message") return undefined
-  const { caller, id, isAsk, key: given, message, type } = body
-  // the message stands in for its digest, in which a symmetry could not exchange names
-  const endOf = (text: string) => endOfKey(text, message.tag).replace(/=[\w-]+$/, () => `=${pack(message)[1]}`)
-  const key = given && { text: given.isDerived ? endOf(given.text) : given.text, isDerived: given.isDerived }
-  return { _tag: "Call", call: { to: { type, id }, message: pack(message), isAsk, caller, key } }
+  const { caller, id, isAsk, isReadOnly, key: given, message, type } = body
+  const key = given && { text: given.isDerived ? endOfKey(given.text) : given.text, isDerived: given.isDerived }
+  return {
+    _tag: "Call",
+    call: { to: { type, id }, message: pack(message), isAsk, caller, key, ...isReadOnly && { isReadOnly } }
+  }
 }
 
 /** Returns the node as the user's code gets it. It can only call and query. */
@@ -176,7 +177,7 @@ export const nodeOf = (
       if (text === undefined) return yield* new OutcomeUnknown({ reason: "Deadline" })
       const outcome = records.outcome.decode(bytesOf(text))
       onOutcome(wait, outcome)
-      if (outcome._tag !== "Refused" || outcome.reason === "Unknown") return withHashes(outcome, request)
+      if (outcome._tag !== "Refused" || outcome.reason === "Unknown" || outcome.reason === "Misuse") return withHashes(outcome, request)
       return yield* new Refused({ reason: outcome.reason, detail: outcome.detail })
     })
   const store = part<ActorStoreService>({ partitions: 1, ...storeOfQueries(() => sandbox, types) })

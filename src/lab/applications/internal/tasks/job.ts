@@ -11,7 +11,6 @@ import {
   nextDelay,
   Parked
 } from "../../../../durable/actors/internal/jobs/attempts.js"
-import { contentOf } from "../../../../durable/actors/internal/keys/digest.js"
 import type { Epoch } from "../../../../durable/actors/internal/partition/Epoch.js"
 import { actorKey } from "../../../../durable/actors/internal/rows/rowKeys.js"
 import type { ActorType } from "../../../../durable/actors/internal/schemas/ActorType.js"
@@ -112,7 +111,6 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
   }
   const origin = new Origin(epoch, attempted.actorKey, () => ({ name: "" }), undefined, {
     work: () => ({ partition: 0 }),
-    contentOf: (type, message) => contentOf(type, message, undefined),
     gate: (callee, deadline) => earlierSteps(epoch, { from: attempted.actorKey, callee, deadline, needsNoCommit: true })
   })
   sandbox.interrupt = () => {
@@ -125,7 +123,7 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
     )
   }
   const fiber = tasks.run(
-    givenUp === undefined ? attempt(attempted, origin, refuseStream) : lastMessage(attempted, givenUp),
+    givenUp === undefined ? origin.attempt(attempt(attempted, origin, refuseStream)) : lastMessage(attempted, givenUp),
     (exit) => {
       if (hasEnded) return
       if (sandbox.elapsed > timeout) return expire()

@@ -124,11 +124,11 @@ const itemOf = (
     }
     return new SendItem(epoch, delivery, { ...body, isAsk: false, origin })
   }
-  const { caller, isAsk, isPart, key } = item.call
+  const { caller, isAsk, isPart, isReadOnly, key } = item.call
   if (isPart === true) return partItemOf(features, epoch, delivery, { ...body, caller })
   // only a call that names its actor is told that its key has stayed unused
   const origin = key?.isDerived === true ? originOfCall("sender") : undefined
-  const call = new CallItem(epoch, delivery, { ...body, isAsk, caller, origin })
+  const call = new CallItem(epoch, delivery, { ...body, isAsk, caller, origin, isReadOnly })
   call.key = key && keys.keyOf({
     identity: () => ({ name: "" }),
     isDerived: key.isDerived,

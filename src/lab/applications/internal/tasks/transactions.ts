@@ -20,9 +20,7 @@ const callOf = (parts: ReadonlyArray<Part>): Call => ({
 export const callOfBegin = ({ isAnonymous, key: { isDerived, text }, parts }: records.BodyOf<"Begin">): Call => {
   const call = callOf(parts)
   if (isAnonymous) return call
-  // the parts stand in for their digest, in which a symmetry could not exchange names
-  const end = () => endOfKey(text, "transaction").replace(/=[\w-]+$/, () => `=${JSON.stringify(call.parts)}`)
-  return { ...call, key: { text: isDerived ? end() : text, isDerived } }
+  return { ...call, key: { text: isDerived ? endOfKey(text) : text, isDerived } }
 }
 
 /** The rules have compared the parts with those of the key's first transaction. This adds the hashes that say so. */

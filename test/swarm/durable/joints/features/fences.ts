@@ -52,7 +52,7 @@ const begin = ({ clients, design, fleet, history, script, stage }: Run): Part =>
       Effect.flatMap(DurableActors, (node) => {
         const origin = originOfOrdered(`${order.client}.${order.number}${order.isFence ? ".fence" : ""}`)
         const [target, since] = [targetOf(node, type, plan.actor), history.clock]
-        const ask = call(target, messageOf(plan.id, 0), "ask", { caller: order.user }, origin)
+        const ask = call(target, messageOf(plan.id, 0), "ask", { caller: order.user }, { outsideOrigin: origin })
         // the internal call does not know the types of its message
         return Effect.match(ask as Effect.Effect<Answer, Declined | Failure>, {
           onSuccess: (answer) => clients.accept(plan, answer, "success"),

@@ -6,13 +6,12 @@ import * as Effect from "effect/Effect"
 import { invariant } from "../../errors.js"
 import type { Epoch, Row } from "../../partition/Epoch.js"
 import { keyRow, stored } from "../../rows/records.js"
-import { isCountsKey } from "../../rows/rowKeys.js"
 
 export const blank = new Uint8Array(0)
 
 export const withOutcome = (row: Row, outcome: Uint8Array): Row => {
   const { key, table, value = blank } = row
-  if (table === "keys" && !isCountsKey(key)) {
+  if (table === "keys") {
     return { table, key, value: keyRow.encode({ ...keyRow.decode(value), outcome }) }
   }
   if (table === "counters") return { table, key, value: outcome }

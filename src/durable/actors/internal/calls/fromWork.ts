@@ -1,0 +1,73 @@
+/** The calls of code that may run again. Each says how often it takes effect, and gets its key from that. */
+import * as Effect from "effect/Effect"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
+import type { Key, Outcome } from "../rows/records.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import type { Callee } from "../step/Callee.js"
+import type { Origin } from "../step/Origin.js"
+import type { CallOptions } from "./options.js"
+
+/** A call that may change actors. */
+export interface Change {
+  /** The actor that stores its key. */
+  readonly callee: Callee
+  readonly types: ReadonlyArray<ActorType>
+  /** Names the call in a refusal. */
+  readonly title: string
+  /** The object that the user has passed. A second call with the same one is a repetition. */
+  readonly message: unknown
+  readonly options: CallOptions
+  readonly timeout: number
+  /** The key under which Synod 0.9.0 has made this call. */
+  readonly former?: Key["former"]
+}
+
+/** The fields of a key that depend on the calling work. `text` is set unless the call has no key, or one of the application. */
+export type Terms = Pick<Key, "former" | "minLifetime"> & { readonly text?: string | undefined }
+
+/** Returns the refusal of a call without an option. `line` returns that call with some options. */
+export const unmarked = (title: string, line: (options: string) => string, keyName = "key"): string =>
+  `${title} makes a change from code that may run again, so it must say how often it takes effect. ` +
+  `Write ${
+    line(`{ once: "a name" }`)
+  } to let its first message count for all attempts. Write { eachAttempt: true } if ` +
+  `each attempt must have the effect again, or { ${keyName}: id } if it counts once for all callers`
+
+const usedTwice = (title: string, name: string): string =>
+  `${title} has once: ${
+    JSON.stringify(name)
+  }, which this attempt has already used, so it would be skipped. Give each ` +
+  `call its own name, as in once: \`${name} \${id}\`. Only Effect.retry repeats a call under its name`
+
+/** Makes a call with `send`, which reports each answer of its actor. */
+export const fromWork = <A, E>(
+  origin: Origin,
+  fiber: AnyFiber,
+  { callee, former, message, options, timeout, title, types }: Change,
+  send: (terms: Terms, onAnswer: (outcome: Outcome) => void) => Effect.Effect<A, E>
+): Effect.Effect<A, E> => {
+  const { job, minKeyLifetime: minLifetime } = origin
+  const { key, once } = options
+  const end = once === undefined
+    ? undefined
+    : origin.names.use(JSON.stringify([origin.part, callee.family ?? callee.key, once]), message, fiber)
+  if (end === "refused") return origin.refuse(usedTwice(title, once!))
+
+  // work that repeats an unanswered call by itself needs a key for that
+  const name = once === undefined ? key === undefined ? job?.uniqueName?.() : undefined : `=${once}`
+  let answer: Outcome | undefined
+  let text: string | undefined
+  origin.hasOwnKeys ||= key !== undefined
+  origin.changes++
+  const call = Effect.suspend(() => {
+    text = name && `${origin.workName}\0${origin.part}${name}`
+    return send({ text, former: options.eachAttempt ? undefined : former, minLifetime }, (outcome) => answer = outcome)
+  })
+  return Effect.onExit(job?.around?.(call, types, options) ?? call, () =>
+    Effect.sync(() => {
+      const isUnused = answer?.isKeyUnused === true || answer?._tag === "Refused"
+      if (isUnused) origin.changes--
+      else if (text !== undefined) origin.addKey(callee, text, timeout)
+      end?.(answer !== undefined && answer._tag !== "Crashed" && !isUnused)
+    }))
+}

@@ -1,0 +1,73 @@
+/** What the options `once`, `eachAttempt` and `idempotencyKey` do, and what a handler adds. `Once.slow.test.ts` has the faults. */
+import { Clock, Effect, Schema } from "effect"
+import { Workflow } from "effect/workflow"
+import { Task } from "synod"
+import { expect } from "vitest"
+import { probe } from "../tasks/world.js"
+import { body, finish, signal, start, story, wait } from "../workflows/office.js"
+import { queueOf, queues } from "./places.js"
+import { call, notes, outcomeOf, post, puppet, range } from "./stage.js"
+
+const Book = puppet("Book")
+
+story("a retried task repeats the calls with eachAttempt, and not those with once", function*({ host }) {
+  const { add, types } = probe({}, (_, attempt) =>
+    Effect.gen(function*() {
+      yield* post(Book, "x", `note debit at ${yield* Clock.currentTimeMillis}`, { once: "debit" })
+      yield* post(Book, "x", `note attempt ${attempt}`, { eachAttempt: true })
+      if (attempt < 3) yield* Effect.fail("down")
+    }))
+  const a = yield* host("a", [], { actors: [Book, ...types] })
+  yield* a.run(Effect.andThen(add("it"), Effect.sleep(5_000)))
+  const attempts = ["attempt 1", "attempt 2", "attempt 3"]
+  expect(yield* a.run(notes(Book, "x"))).toEqual([expect.stringContaining("debit"), ...attempts])
+})
+
+story("outside of such work a name changes nothing, and a call takes only one of the options", function*({ host }) {
+  const a = yield* host("a", [], { actors: [Book] })
+  yield* a.run(Effect.forEach(range(2), () => post(Book, "x", "note a", { once: "a" })))
+  expect(yield* a.run(notes(Book, "x"))).toEqual(["a", "a"])
+  const both = Effect.catchDefect(post(Book, "x", "pass", { once: "a", key: "a" }), Effect.succeed)
+  expect(String(yield* a.run(both))).toContain("give only one of key, once and eachAttempt")
+})
+
+story("each compensation has names of its own", function*({ host, step }) {
+  const refund = () => Effect.orDie(post(Book, "x", "note refund", { once: "refund" }))
+  const layer = body(function*() {
+    for (const _ of range(3)) yield* Workflow.withCompensation(step("pay"), refund)
+    return yield* Effect.fail("declined")
+  })
+  const a = yield* host("a", layer, { actors: [Book] })
+  expect(yield* a.run(finish())).toBe("failed: declined")
+  expect(yield* a.run(notes(Book, "x"))).toHaveLength(3)
+})
+
+story("a webhook that is delivered twice ships once, also after its task has ended", function*({ host }) {
+  const { add, begun, types } = probe()
+  const a = yield* host("a", [], { actors: types })
+  const deliver = (text) => Effect.andThen(outcomeOf(add(text, { idempotencyKey: "event 1" })), Effect.sleep(1_000))
+  yield* a.run(Effect.all([deliver("ship"), deliver("ship")]))
+  expect(yield* a.run(outcomeOf(add("other", { idempotencyKey: "event 1" })))).toBe("KeyReused")
+  expect(begun).toEqual(["ship"])
+})
+
+story("what a handler adds, starts, signals and offers commits with its step", function*({ host, log, step }) {
+  const Ship = Task.make("Ship", { payload: { id: Schema.String } })
+  const Order = puppet("Order", {
+    checkout: (_, id) =>
+      Effect.gen(function*() {
+        yield* Effect.all([Task.add(Ship, { id }), start(id), signal("paid", id, id)])
+        yield* (yield* queueOf("labels")).offer(id)
+        if (id === "expired") return yield* Effect.fail(id)
+      })
+  })
+  const layer = body(function*() {
+    return yield* step(`pay ${yield* wait("paid")}`)
+  })
+  const ship = Ship.on(({ id }) => Effect.sync(() => log.push(`ship ${id}`)))
+  const a = yield* host("a", layer, { actors: [Order, ship, queues] })
+  yield* a.run(Effect.forEach(["expired", "valid"], (id) => outcomeOf(call(Order, id, `checkout ${id}`))))
+  yield* a.run(Effect.flatMap(queueOf("labels"), (queue) => queue.take((id) => Effect.sync(() => log.push(`label ${id}`)))))
+  yield* Effect.sleep(1_000)
+  expect(log.toSorted()).toEqual(["label valid", "pay valid", "ship valid"])
+})
