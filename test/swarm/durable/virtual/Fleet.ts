@@ -119,7 +119,7 @@ export class Fleet {
     const view = Effect.flatMap(ActorStore.ActorStore, (store) => store.coordinate([], []))
     const found = Effect.map(view, ({ members, partitions }) => ({
       routes: JSON.stringify(partitions),
-      owners: partitions.map(({ owner }) => nodeOf(owner)),
+      owners: partitions.map(({ owner }): string => nodeOf(owner)),
       leases: members.map(([key]) => key).filter((key) => key.startsWith("#lease/"))
     }))
     return this.at(this.hosts[0]!, Effect.orElseSucceed(found, () => undefined))

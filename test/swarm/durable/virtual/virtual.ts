@@ -238,13 +238,13 @@ class Trial implements Scene {
         draws.shuffled(actors).slice(0, 4),
         (actor) => application.tell(`last at ${node}`, actor)
       )
-      return Effect.andThen(fleet.at(node, last), cluster.nodes.get(node)!.stop)
+      const whole = Effect.andThen(fleet.at(node, last), cluster.nodes.get(node)!.stop)
+      return eventually("nodes stop", Effect.as(whole, undefined))
     }
     const inTurn = (nodes: ReadonlyArray<string>) =>
-      Effect.forEach(nodes, (node) => Effect.delay(leave(node), draws.size(1, 6 * tempo)))
+      Effect.forEach(nodes, (node) => Effect.delay(leave(node), draws.between(0, 8 * tempo)))
     const atOnce = (nodes: ReadonlyArray<string>) => together(nodes.map(leave))
-    const stop = (nodes: ReadonlyArray<string>, how = draws.chance(0.5) ? atOnce : inTurn) =>
-      eventually("nodes stop", Effect.as(how(draws.shuffled(nodes)), undefined))
+    const stop = (nodes: ReadonlyArray<string>, how = draws.chance(0.5) ? atOnce : inTurn) => how(draws.shuffled(nodes))
 
     yield* stop(callers)
     yield* stop(fleet.hosts.filter((host) => !joinersVote && !voters.includes(host)))
