@@ -103,7 +103,8 @@ export const make: typeof declare = (name, options) => {
  * `ActorNode.layer`, and it starts by itself. A task that is a function gets its scheduled time.
  *
  * Each run is a job, so a crash of its host repeats it: use the scheduled time as an idempotency key. A run that fails is
- * retried until the next time. Of the times that pass during an outage or during a run, only the latest gets a run.
+ * retried until the next time. Of the times that pass during an outage or during a run, only the latest gets a run,
+ * and `missed` decides about the others.
  *
  * Throws a `RangeError` for an invalid expression or time zone.
  *

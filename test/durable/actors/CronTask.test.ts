@@ -30,7 +30,7 @@ describe("a cron task", () => {
     yield* node.restart()
     yield* Effect.sleep("20 seconds")
     expect(begun).toEqual([timeOf(39)])
-    expect(yield* node.run(retryAll)).toEqual([expect.stringContaining("has skipped its times")])
+    expect(yield* node.run(retryAll)).toEqual([expect.stringContaining("has missed its times")])
     yield* Effect.sleep("20 seconds")
     expect(begun).toEqual([39, ...Array(39).keys()].map(timeOf))
     expect(yield* node.run(retryAll)).toEqual([])

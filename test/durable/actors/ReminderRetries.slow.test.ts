@@ -28,6 +28,7 @@ const makeSeat = (options = {}) => {
       result: (self, texts) => (texts || "expired").split(" ").forEach((text) => self.run(work(`finish ${text}`))),
       finish: (_, text) => message(text === "fine" ? "note fine" : `need ${text}`),
       repeat: (self, millis) => self.remind("expiry", { every: Number(millis) }, message("need tick")),
+      poll: (self) => self.remind("expiry", { every: 20, missed: "skip" }, message("need tick")),
       many: (self) => range(20).forEach((i) => self.remind(`${i}`, { after: "1 day" }, message("pass"))),
       wake: (self) => self.id === "x" && self.remind("expiry", { after: 5_000 }, message("need expired")),
       cancel: (self) => self.cancel("expiry"),
@@ -220,7 +221,7 @@ story("a repeated reminder is retried until its next time, and keeps its phase",
 story("a few crashes of a frequent reminder make no dead letter", function*({ host }) {
   const { Seat, service } = makeSeat()
   const a = yield* host("a", [Seat])
-  yield* Effect.all([a.run(post(Seat, "x", "repeat 20")), Effect.sleep(500)])
+  yield* Effect.all([a.run(post(Seat, "x", "poll")), Effect.sleep(500)])
   service.isDown = false
   yield* Effect.sleep(1_000)
   expect(yield* a.run(notes(Seat, "x"))).toContain("tick")

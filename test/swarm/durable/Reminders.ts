@@ -14,7 +14,7 @@ export class Reminders extends OfJoints {
   }
 
   protected override whenOf(timing: Timing, step: Step): When {
-    return timing.kind === "cron" ? { cron: crons.get(timing.millis)! } : super.whenOf(timing, step)
+    return timing.kind === "cron" ? { cron: crons.get(timing.millis)!, missed: "skip" } : super.whenOf(timing, step)
   }
 
   protected override firstTime(timing: Timing, { endedAt }: Step): number {

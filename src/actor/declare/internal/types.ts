@@ -12,7 +12,7 @@ import type { FailureOf, Part, TransactionOutcomes } from "./transactions.js"
 
 /**
  * When a reminder fires: once `after` a delay or `at` a time, `every` interval, or by a `cron` expression. An interval
- * begins with `after` if it is given.
+ * begins with `after` if it is given. One that repeats reports the times that it misses, unless `missed` is `"skip"`.
  *
  * @since 0.3.0
  * @category models
@@ -20,8 +20,12 @@ import type { FailureOf, Part, TransactionOutcomes } from "./transactions.js"
 export type When =
   | { readonly after: Duration.Input }
   | { readonly at: Date | DateTime.DateTime }
-  | { readonly every: Duration.Input; readonly after?: Duration.Input | undefined }
-  | { readonly cron: Cron.Cron }
+  | {
+    readonly every: Duration.Input
+    readonly after?: Duration.Input | undefined
+    readonly missed?: "report" | "skip" | undefined
+  }
+  | { readonly cron: Cron.Cron; readonly missed?: "report" | "skip" | undefined }
 
 /**
  * A type of durable actors, as its callers know it: it accepts the messages `M`, has a state `S`, and publishes `Event`.

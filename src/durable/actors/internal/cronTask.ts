@@ -1,6 +1,6 @@
 /**
  * `DurableActor.cron`: runs an Effect once in the cluster at each time of a cron expression. Runs never overlap. Of the times that
- * pass during a run or an outage, the latest runs, and the others become one dead letter.
+ * pass during a run or an outage, the latest runs, and the others become one dead letter unless `missed` is `"skip"`.
  *
  * Each task is a type with one actor, which starts by itself:
  *
@@ -26,11 +26,10 @@ import { type Job, nameIn } from "./jobs/Job.js"
 import { jobTableOf } from "./jobs/phases.js"
 import { DurableActors } from "./node.js"
 import { type Fields, isInPeriodOf, lastMatch, nextMatch } from "./reminders/cron.js"
-import { fieldsOf } from "./reminders/schedules.js"
+import { fieldsOf, missedCause, skipsMissed, textOfTime } from "./reminders/schedules.js"
 import { typeOf } from "./schemas/ActorType.js"
-import { encodeMessage } from "./step/messages.js"
+import { addDeadLetter } from "./step/deadLetters.js"
 import { CurrentOrigin } from "./step/Origin.js"
-import { draftOf } from "./step/self.js"
 import { assertKnown } from "./stores/options.js"
 import type { Behavior, Self } from "./types.js"
 
@@ -41,6 +40,8 @@ import type { Behavior, Self } from "./types.js"
 export interface CronOptions {
   /** The time zone of the expression, such as `"Europe/Berlin"`. Defaults to UTC. */
   readonly timeZone?: string | undefined
+  /** Whether the times that pass during an outage or a run become a dead letter. Defaults to `"report"`. */
+  readonly missed?: "report" | "skip" | undefined
   /** An attempt that takes longer is interrupted, and has failed. Defaults to `jobTimeout`, which is 10 minutes. */
   readonly timeout?: Duration.Input | undefined
   /** The delays between the attempts of a run. Defaults to those of a job. The next time of the task makes the run a dead letter. */
@@ -81,11 +82,12 @@ export const cronTask = (
   options: CronOptions
 ): Behavior<never, unknown, never> => {
   const title = `the cron task ${JSON.stringify(name)}`
-  assertKnown(title, options, ["timeZone", "timeout", "retry"])
+  assertKnown(title, options, ["timeZone", "missed", "timeout", "retry"])
   if (!Effect.isEffect(task) && typeof task !== "function") {
     throw new RangeError(`${title} needs an Effect, or a function that returns one`)
   }
   const { retry, timeZone, timeout } = options
+  const skips = skipsMissed(title, options.missed)
   const { cron, fields } = parse(title, expression, timeZone)
 
   // a deploy that replaces a type by one with the same tags would be refused as a forgotten rename
@@ -96,24 +98,19 @@ export const cronTask = (
   const Run = Message(`${name}.Run` as "Run", { time: Schema.Number, before: Schema.optional(Schema.Number) })
 
   const handlers = (self: Self<InstanceType<typeof Due | typeof Waiting>, never, InstanceType<typeof Run>>) => {
-    const keepSkipped = (time: number, before: number): void => {
-      const { actor: { epoch, type }, rows } = draftOf(self)
-      const message = encodeMessage(epoch, type, new Missed({ time, before }))
-      const cause = `${title} has skipped its times from ${textOf(time)} until before ${textOf(before)}. ` +
-        "Retry this dead letter to run them one after the other, or discard it"
-      rows.push(epoch.deadLetter({ type: name, id: cronId, message, isJob: false, origin: epoch.unique(), cause }))
-    }
-
     /** `first` is the earliest time that has not run. */
     const start = Effect.fnUntraced(function*(progress: Progress, first: number, time: number) {
-      const [earlier] = yield* giveUpFailedRuns(`${title} has given this run up for that of ${textOf(time)}`)
+      const [earlier] = yield* giveUpFailedRuns(`${title} has given this run up for that of ${textOfTime(time)}`)
       if (earlier !== undefined) {
-        const text = `${title} has not ended its last run, so that of ${textOf(time)} waits`
+        const text = `${title} has not ended its last run, so that of ${textOfTime(time)} waits`
         if (progress.waitsSince === null) earlier.epoch.env.tasks.warn(`overlap ${earlier.className}`, text)
         self.remind(names.waiting, { after: pollMillis }, new Waiting({ time }))
         return { ...progress, waitsSince: first }
       }
-      if (first < time && !isInPeriodOf(fields, time, first)) keepSkipped(first, time)
+      if (!skips && first < time && !isInPeriodOf(fields, time, first)) {
+        const cause = missedCause(title, first, time, "run them one after the other")
+        addDeadLetter(self, new Missed({ time: first, before: time }), cause)
+      }
       self.cancel(names.waiting)
       self.run(new Run({ time }))
       return { ...progress, last: time, waitsSince: null }
@@ -154,7 +151,7 @@ export const cronTask = (
       const next = nextMatch(fields, time)
       return next < before ? new Missed({ time: next, before }) : undefined
     }
-    return Effect.annotateLogs(Effect.map(work, rest), { scheduledTime: textOf(time) })
+    return Effect.annotateLogs(Effect.map(work, rest), { scheduledTime: textOfTime(time) })
   }
 
   const declaration = make(name, {
@@ -230,5 +227,3 @@ const giveUpFailedRuns = Effect.fnUntraced(function*(reason: string) {
 /** Whether a run has failed, and makes no attempt now, neither here nor at its former host. */
 const awaitsRetry = ({ failures, lease, status }: Job): boolean =>
   failures !== undefined && status === "waiting" && lease === undefined
-
-const textOf = (time: number): string => new Date(time).toISOString()

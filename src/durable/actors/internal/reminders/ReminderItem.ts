@@ -11,9 +11,10 @@ import { identityOfReminder, ordered, prefixOfReminder, reminderNames, timeOfRem
 import type { Draft, PartOwner } from "../step/Draft.js"
 import { migrated } from "../step/messages.js"
 import type { Identity } from "../step/Origin.js"
-import { isOfAbsentTask, warnOfAbsentTask } from "./cronTasks.js"
+import { isOfAbsentTask, reportsMissed, warnOfAbsentTask } from "./cronTasks.js"
 import type { RemindersPart, Shared } from "./RemindersPart.js"
 import { getsRetries, nextAttempt, retryOf } from "./retries.js"
+import { countTimes, missedCause, nextTime } from "./schedules.js"
 
 /** A row of `reminders` that has been read. It fires if it `isDue`. Otherwise it only gets a new time. */
 export interface Due {
@@ -100,6 +101,15 @@ export class ReminderItem extends Item {
     return taken
   }
 
+  /** Takes the step of a row that does not fire, but reports missed times. */
+  reportMissed(actor: Actor): Admission | undefined {
+    const { isDue, key, row: { missedUntil, repeat } } = this.due
+    if (!isDue || missedUntil === undefined) return undefined
+    const [title, first] = [`the reminder ${JSON.stringify(this.name)}`, timeOfReminder(key)]
+    this.giveUp(actor, missedCause(title, first, nextTime(repeat!, first, missedUntil), "send its message once"))
+    return taken
+  }
+
   /** Returns the key that the name of this reminder has now, or what must happen before that is known. */
   private presentKey(actor: Actor): string | undefined | Admission {
     const { epoch, mailbox, memory: { row, ticket } } = actor
@@ -170,11 +180,15 @@ export class ReminderItem extends Item {
     const { epoch } = actor
     const { row } = this.due
     if (isOfAbsentTask(actor, row)) return this.fire(draft, { ...row, repeat: undefined }, 0)
-    const isCounted = row.repeat !== undefined
+    const { repeat } = row
+    const isCounted = repeat !== undefined
     const earlier = isCounted ? row.failures : undefined
     const key = this.announceDeadLetter(actor, draft, letter, earlier?.key)
     if (earlier !== undefined && earlier.key !== key) draft.rows.push(removal("dead_letters", earlier.key))
-    const failures = { key, count: (earlier?.count ?? 0) + 1 }
+    const first = retryOf(this.due.key)?.regularDue ?? timeOfReminder(this.due.key)
+    const until = row.missedUntil ?? epoch.env.time.now()
+    const times = isCounted && reportsMissed(actor, row) ? countTimes(repeat, first, until) : 1
+    const failures = { key, count: (earlier?.count ?? 0) + times }
     this.fire(draft, isCounted ? { ...row, failures } : row, pauseMillis)
     draft.rows.push(epoch.deadLetter(isCounted ? { ...letter, count: failures.count } : letter, failures.key))
   }

@@ -1,5 +1,5 @@
 /** Reminders: messages that an actor schedules for itself. Each is a row of the store, so it outlasts sleeps and crashes. */
-import type { Actor } from "../activation/types.js"
+import type { Actor, Admission, MailboxItem } from "../activation/types.js"
 import type { Collections } from "../collections/Collections.js"
 import type { Feature, Host, Partition, Self, Trouble } from "../Feature.js"
 import { DueRows } from "../partition/DueRows.js"
@@ -54,6 +54,10 @@ export class Reminders implements Context, Feature {
   /** No reminder fires until the node knows which clock to believe. */
   tick(): number {
     return this.host.env.time.isSettled ? this.dueRows.tick() : 0
+  }
+
+  admit(actor: Actor, item: MailboxItem): Admission | undefined {
+    return item instanceof ReminderItem ? item.reportMissed(actor) : undefined
   }
 
   retriesForLong({ type }: Subject, { source }: Input): boolean {

@@ -24,9 +24,10 @@ import type { Draft, StepPart } from "../step/Draft.js"
 import { assertName, encodeMessage, storedTrace } from "../step/messages.js"
 import type { Subject } from "../step/Subject.js"
 import type { When } from "../types.js"
+import { reportsMissed } from "./cronTasks.js"
 import type { Failing, FailingReminder } from "./Failing.js"
 import { findResult, isNameOfResult, markOf, type Retry, retryOf } from "./retries.js"
-import { nextTime, scheduleOf, skewMillis } from "./schedules.js"
+import { nextTime, scheduleOf, skewMillis, skipsMissed } from "./schedules.js"
 
 /** The reminders to which `onWake` has given another message, by their former keys. They may be in the mailbox already. */
 export type Renewed = Map<string, { readonly key: string; readonly row: records.ReminderRow }>
@@ -50,11 +51,16 @@ export interface NextAttempt {
 const maxInRow = 16
 
 /** The key of a repeated reminder ends with these hashes, so that `onWake` can compare it without a read. */
-const suffixOf = ({ message, repeat }: records.ReminderRow): readonly [ofRepeat: string, ofMessage: string] => {
+const suffixOf = (
+  { message, repeat, skipsMissed }: records.ReminderRow
+): readonly [ofRepeat: string, ofMessage: string] => {
   if (repeat === undefined || message === undefined) return ["", ""]
   const times = repeat._tag === "Every" ? repeat.millis : Object.entries(repeat).sort().join()
   const content = message.format + message.tag + Buffer.from(message.bytes).toString("latin1")
-  return [`=${hash(String(times)).toString(36)}=`, hash(content).toString(36)]
+  return [
+    `=${hash(String(times)).toString(36)}=`,
+    hash(skipsMissed === true ? `${content} skip` : content).toString(36)
+  ]
 }
 
 /** The names of a node end with a growing number. Behind their lengths, they sort in that order. */
@@ -104,6 +110,7 @@ export class RemindersPart implements StepPart {
       repeat,
       message: encodeMessage(epoch, type, message),
       scheduledAt: hasDelay ? now : undefined,
+      ..."missed" in when && skipsMissed("a reminder", when.missed) && { skipsMissed: true },
       ...storedTrace(step)
     })
     step.footprint.check()
@@ -233,13 +240,16 @@ export class RemindersPart implements StepPart {
     }, key)
   }
 
-  /** Removes a reminder that fires, or moves it to its next time. Only its first time continues a trace. */
+  /**
+   * Removes a reminder that fires, or moves it to its next time. Only its first time continues a trace. If it has missed times, it
+   * moves to the first of them, and a step of its own reports them. So it fires between two reports, however late its host is.
+   */
   fire(
     { isDue, key }: { readonly isDue: boolean; readonly key: string },
     row: records.ReminderRow,
     pauseMillis: number
   ): void {
-    const reminder = { ...row, trace: undefined, pulledFrom: undefined }
+    const reminder = { ...row, trace: undefined, pulledFrom: undefined, missedUntil: undefined }
     const { name, repeat } = reminder
     const now = this.epoch.env.time.now()
     const [due, retry] = [timeOfReminder(key), retryOf(key)]
@@ -251,7 +261,11 @@ export class RemindersPart implements StepPart {
     this.update(name, 0, () => {
       if (isDue) {
         const last = regularDue <= now + skewMillis ? regularDue : now
-        return repeat && this.addRow(nextTime(repeat, last, now + pauseMillis), reminder)
+        if (repeat === undefined) return undefined
+        const following = nextTime(repeat, last, last)
+        return following <= now && !this.step.isDeadLetter && reportsMissed(this.step.actor, row)
+          ? this.addRow(following, { ...reminder, missedUntil: now })
+          : this.addRow(nextTime(repeat, last, Math.min(row.missedUntil ?? now, now) + pauseMillis), reminder)
       }
       if (pulledFrom.scheduledAt <= now + skewMillis) {
         return move(pulledFrom.due, { ...reminder, scheduledAt: pulledFrom.scheduledAt })

@@ -2,10 +2,16 @@
 import { printedCommand } from "../../../../cluster/input/printedCommand.js"
 import { cronId, dueTagOf } from "../hosts/CronHosts.js"
 import type { ReminderRow } from "../rows/records.js"
+import { isOfTask } from "../schemas/manifests.js"
 import type { Subject } from "../step/Subject.js"
 
 export const isCronTask = ({ id, type }: Pick<Subject, "id" | "type">): boolean =>
   id === cronId && type.has("message", dueTagOf(type.name))
+
+/** A cron task reports its missed times itself, and a shard of tasks only polls. A model check has no outages to report. */
+export const reportsMissed = (actor: Subject, row: ReminderRow): boolean =>
+  actor.epoch.env.tasks.mode.outside(row.skipsMissed !== true) === true && !isCronTask(actor) &&
+  !isOfTask(actor.type.manifest)
 
 /** Whether a reminder is the schedule of a task that this host lacks. */
 export const isOfAbsentTask = ({ epoch }: Subject, { id, message, type }: ReminderRow): boolean =>

@@ -16,13 +16,37 @@ export const nextTime = (repeat: Repeat, due: number, now: number): number => {
   return nextMatch(repeat, Math.max(now, due))
 }
 
+/** The times of a Cron are counted one by one, and an outage may have any length. */
+const maxCounted = 100
+
+/** Returns how many times a schedule has from `first`, which is one of them, up to `until`. */
+export const countTimes = (repeat: Repeat, first: number, until: number): number => {
+  if (repeat._tag === "Every") return Math.round((nextTime(repeat, first, until) - first) / repeat.millis)
+  let count = 1
+  for (let time = nextMatch(repeat, first); time <= until && count < maxCounted; time = nextMatch(repeat, time)) count++
+  return count
+}
+
+/** Reads the option `missed` of a reminder or a cron task. */
+export const skipsMissed = (title: string, missed: unknown = "report"): boolean => {
+  if (missed === "report" || missed === "skip") return missed === "skip"
+  throw new RangeError(`\`missed\` of ${title} is "report" or "skip", got ${String(missed)}`)
+}
+
+export const textOfTime = (time: number): string => new Date(time).toISOString()
+
+/** Returns the cause of the dead letter of missed times. */
+export const missedCause = (title: string, first: number, next: number, retry: string): string =>
+  `${title} has missed its times from ${textOfTime(first)} until before ${textOfTime(next)}. ` +
+  `Retry this dead letter to ${retry}, or discard it. If such times do not matter, write \`missed: "skip"\``
+
 /** Returns the first time of a reminder, and how it repeats. Throws if `when` names no time. */
 export const scheduleOf = (given: When, now: number): readonly [due: number, repeat: Repeat | undefined] => {
   const entries = Object.entries(given).filter(([, value]) => value !== undefined)
   const when = Object.fromEntries(entries) as When // checked below
   const fields = Object.keys(when).sort().join(", ")
   if (entries.some(([, value]) => Number.isNaN(value))) throw new RangeError("the time of a reminder is NaN")
-  if (!["after", "at", "every", "after, every", "cron"].includes(fields)) {
+  if (!/^(after|at|(every|after, every|cron)(, missed)?)$/.test(fields)) {
     throw new TypeError(`a reminder needs one of after, at, every and cron, got {${fields}}`)
   }
   if ("cron" in when) {

@@ -151,14 +151,17 @@ const ReminderRow = Struct({
   scheduledAt: optional(Num),
   /** Its times before it was pulled back. They hold again if it was the earlier clock that was right. */
   pulledFrom: optional(Struct({ due: Num, scheduledAt: Num })),
-  /** The key of the one dead letter of a repeated reminder, and how often it has failed. */
-  failures: optional(Struct({ key: Text, count: Num }))
+  /** The key of the one dead letter of a repeated reminder, and how many of its times have failed or were missed. */
+  failures: optional(Struct({ key: Text, count: Num })),
+  skipsMissed: optional(Flag),
+  /** Set if it does not fire, but reports its times up to this one as missed. */
+  missedUntil: optional(Num)
 })
 export type ReminderRow = typeof ReminderRow.Type
 export const reminderRow: Layout<ReminderRow> = twoLayouts(
   Struct(reminder),
   ReminderRow,
-  hasAny("trace", "scheduledAt", "failures")
+  hasAny("trace", "scheduledAt", "failures", "skipsMissed", "missedUntil")
 )
 
 const job = { ...actor, key: Text, job: Value }

@@ -47,14 +47,14 @@ export class Reminders implements Part {
   protected whenOf({ kind, millis }: Timing, { process }: Step): When {
     const { history, stage: { setting: { beginning } } } = this.run
     if (kind === "at") return { at: new Date(beginning + history.now(process) + millis) }
-    return kind === "every" ? { every: millis } : { after: millis }
+    return kind === "every" ? { every: millis, missed: "skip" } : { after: millis }
   }
 
   protected firstTime({ millis }: Timing, { beganAt }: Step): number {
     return beganAt + millis
   }
 
-  /** A repeated reminder fires once for all the times that it has missed. */
+  /** A repeated reminder that skips its missed times fires once for all of them. */
   protected nextTime({ earliest, latest, timing: { millis } }: Entry, firedAt: number): number {
     const missed = Math.max(0, Math.floor((firedAt - toleranceMillis - latest) / millis))
     return Math.max(earliest + (missed + 1) * millis, firedAt)
