@@ -175,6 +175,37 @@ for (
   })
 }
 
+for (const algorithm of ["fixed-window", "token-bucket"]) {
+  for (
+    const [end, outages] of [["stop", [60_000]], ["kill", [60_000]], ["stop", [9_000]], ["stop", [60_000, 60_000]]]
+  ) {
+    story(`a ${algorithm} keeps its limit after a ${end} for ${outages} ms`, function*({ host, step }) {
+      const times = []
+      const layer = body(function*(id) {
+        yield* Activity.make({
+          name: "turn",
+          execute: Effect.flatMap(
+            Effect.orDie(consume({ algorithm, key: "key", window: 4_000, limit: 5, onExceeded: "delay" })),
+            ({ delay }) => DurableClock.sleep({ name: "turn", duration: delay, inMemoryThreshold: 1 })
+          )
+        })
+        return yield* step(id, Effect.map(Clock.currentTimeMillis, (now) => times.push(now)))
+      })
+      let node = yield* host("a", layer, { actors })
+      yield* node.run(together(range(25), (n) => start(`${n}`)))
+      for (const [i, millis] of outages.entries()) {
+        yield* Effect.all([Effect.sleep(500), node[end], Effect.sleep(millis)])
+        node = yield* host(`b${i}`, layer, { actors })
+      }
+      yield* Effect.sleep(60_000)
+      expect(times).toHaveLength(25)
+      // a bucket refills once within this time
+      const bursts = times.map((from) => times.filter((time) => time >= from && time < from + 800).length)
+      expect(Math.max(...bursts)).toBeLessThanOrEqual(algorithm === "token-bucket" ? 6 : 5)
+    })
+  }
+}
+
 for (const [algorithm, id] of [["fixed-window", "FixedWindow/key"], ["token-bucket", "TokenBucket/key"]]) {
   story(`a purge of ${id} frees the turns of an interrupted backlog`, function*({ host, log, step }) {
     const layer = body(function*(name) {

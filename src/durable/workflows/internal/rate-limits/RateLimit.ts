@@ -7,7 +7,7 @@ import { make } from "../../../../actor/declare/DurableActor.js"
 
 const { Boolean: Flag, Finite, String: Text } = Schema
 
-/** `attempt` gives each attempt of an activity other automatic keys, so that a retry takes tokens of its own. */
+/** `attempt` tells the attempts of an activity and their turns apart, so that each takes tokens of its own. */
 const shared = { attempt: Text }
 /** `at` is the time of day of the answer. The stored answer of a key may lack it. */
 const success = Schema.Struct({ tokens: Finite, millis: Finite, at: Schema.optional(Finite) })

@@ -13,7 +13,7 @@ import { keyless } from "../run/calls.js"
 import { sceneOf } from "../run/Run.js"
 import type { RateLimitStore } from "../stores.js"
 import { CoolDown, FixedWindow, Now, RateLimit, TokenBucket } from "./RateLimit.js"
-import { servicesOf } from "./services.js"
+import { CurrentTurn, servicesOf } from "./services.js"
 
 const nowAt = ({ mode }: Ground, { env }: Node): number => mode.readTime(() => env.time.now()) ?? 0
 
@@ -24,7 +24,8 @@ const storeOn = (ground: Ground): RateLimitStore => {
       withFiber((fiber) => {
         const scene = sceneOf(fiber)
         const origin = Option.getOrUndefined(Context.getOption(fiber.context, CurrentOrigin))
-        const message = messageOf(scene?.within?.key ?? "")
+        const turn = Context.get(fiber.context, CurrentTurn)
+        const message = messageOf(`${scene?.within?.key ?? ""}${turn?.round ? ` turn ${turn.round}` : ""}`)
         const target = targetOf(node, RateLimit, `${message._tag}/${key}`)
         const once = call(target, message, "ask", undefined) as Effect.Effect<Success<CoolDown>, Error> // its Schema has decoded it
         // the attempts of a job share their automatic keys, so its retries would pass the limit
@@ -36,7 +37,8 @@ const storeOn = (ground: Ground): RateLimitStore => {
         const isRepeated = scene?.within?.isRepeated === true
         return Effect.map(answer, ({ at, millis, tokens }) => {
           const age = isRepeated && at !== undefined ? Math.max(0, nowAt(ground, node) - at) : 0
-          return { tokens, millis, age }
+          if (turn !== undefined) Object.assign(turn, { at, age })
+          return { tokens, millis, age: turn === undefined ? age : 0 }
         })
       }))
   return {
