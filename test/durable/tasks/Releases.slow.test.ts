@@ -1,6 +1,6 @@
 /** A release that cannot read a waiting task neither misreads it, nor stops the other tasks of its shard. */
 import { Effect, Schema, Stream } from "effect"
-import { DurableActors, Task } from "synod"
+import { ActorChange, DurableActors, Task } from "synod"
 import { call, targetOf } from "synod/durable/actors/internal/calls/calls"
 import { addTaskBody, cancelTaskBody } from "synod/durable/inbox/internal/tasks"
 import { addOf } from "synod/durable/tasks/internal/options"
@@ -88,27 +88,70 @@ story("a task for which the migration throws becomes the only dead letter", func
   expect((yield* b.run(deadLetters)).map(({ tag }) => tag)).toEqual(["Mail.Run"])
 })
 
-story("a task that outlives its migration is a dead letter until that returns", function*({ host }) {
-  const fields = { amount: Schema.Int }
-  const v1 = release(fields)
-  const migration = { from: v1.task, payload: ({ amount }) => ({ amount: amount * 100 }) }
-  const [v2, v3] = [release(fields, { version: 2, migration }), release(fields, { version: 2 })]
+const refusalOf = (start) => Effect.map(Effect.flip(start), ({ message }) => message)
+
+const campaign = { ...plain, campaign: Schema.Int }
+
+for (
+  const [edit, payload, options, advice] of [
+    ["drops a field", plain, {}, `removed: ["campaign"]`],
+    ["renames a field", { ...plain, drive: Schema.Int }, {}, `renamed: { "campaign": "drive" }`],
+    ["requires a new field", { ...campaign, text: Schema.String }, {}, "text is new and required"],
+    ["narrows a field", { ...plain, campaign: Schema.Literal(1) }, {}, "campaign"],
+    ["raises the version", campaign, { version: 2 }, "`migration` from version 1"]
+  ]
+) {
+  for (const [place, given] of [["is delayed", { after: 90_000 }], ["is a job", {}]]) {
+    story(`a release that ${edit} is refused while a task ${place}`, function*({ host }) {
+      const [v1, mended] = [release(campaign, {}, true), release(plain, { removed: ["campaign"] })]
+      const a = yield* host("a", v1.types, { handoverTimeout: 100 })
+      yield* Effect.all([a.run(v1.add({ to: "ann", campaign: 7 }, given)), sleep(1_000), a.stop])
+      expect(yield* refusalOf(host("b", release(payload, options).types))).toContain(advice)
+      const c = yield* host("c", mended.types)
+      yield* sleep(100_000)
+      expect([mended.ran, yield* c.run(deadLetters)]).toEqual([[{ to: "ann" }], []])
+    })
+  }
+}
+
+story("a release may drop a field in which no waiting task has a value", function*({ host }) {
+  const [v1, v2] = [release(extended), release(plain)]
   const a = yield* host("a", v1.types)
-  yield* a.run(v1.add({ amount: 5 }, { after: 200_000 }))
-  yield* a.stop
-  const b = yield* host("b", v2.types)
-  yield* b.run(Stream.runDrain(DurableActors.migrate(v2.task)))
-  yield* b.stop
-  const c = yield* host("c", v3.types)
-  yield* sleep(210_000)
-  const letters = yield* c.run(deadLetters)
-  expect([v3.ran, letters.map(({ tag }) => tag)]).toEqual([[], ["Mail.Run"]])
-  yield* c.stop
-  const d = yield* host("d", v2.types)
-  yield* d.run(DurableActors.resend(letters[0].key))
-  yield* sleep(5_000)
-  expect(v2.ran).toEqual([{ amount: 500 }])
+  yield* a.run(Effect.all([v1.add({ to: "bob", amount: 1 }), v1.add({ to: "ann" }, { after: 90_000 })]))
+  yield* Effect.all([sleep(1_000), a.stop, host("b", v2.types), sleep(100_000)])
+  expect(v2.ran).toEqual([{ to: "ann" }])
 })
+
+story("a running host and the check in CI name a field as `Task.make` takes it", function*({ host }) {
+  const [v1, v2] = [release(campaign), release(plain)]
+  yield* host("a", v1.types)
+  expect(yield* refusalOf(host("b", v2.types))).toContain(`removed: ["campaign"]`)
+  const { differences } = ActorChange.check(JSON.stringify(ActorChange.describe([v1.task])), [v2.task])
+  expect(differences[0].message).toContain(`removed: ["campaign"]`)
+})
+
+for (const line of ["migration", "removed", "renamed"]) {
+  story(`a release must keep its \`${line}\` until the waiting tasks have run`, function*({ host }) {
+    const v1 = release({ amount: Schema.Int })
+    const fields = { cents: Schema.optional(Schema.Int) }
+    const [kept, dropped] = {
+      migration: [{ migration: { from: v1.task, payload: ({ amount }) => ({ cents: amount }) } }, { version: 2 }],
+      removed: [{ removed: ["amount"] }, {}],
+      renamed: [{ renamed: { amount: "cents" } }, { removed: ["amount"] }]
+    }[line]
+    const [v2, v3] = [release(fields, { version: dropped.version, ...kept }), release(fields, dropped)]
+    const a = yield* host("a", v1.types)
+    yield* Effect.andThen(a.run(v1.add({ amount: 5 }, { after: 200_000 })), a.stop)
+    const b = yield* host("b", v2.types)
+    yield* Effect.andThen(b.run(Stream.runDrain(DurableActors.migrate(v2.task))), b.stop)
+    const refusal = yield* refusalOf(host("c", v3.types))
+    expect(refusal).toContain(line)
+    expect(refusal).not.toContain("Mail.Run.")
+    const d = yield* host("d", v2.types)
+    yield* Effect.all([sleep(210_000), d.stop, host("e", v3.types)])
+    expect(v2.ran).toEqual([line === "removed" ? {} : { cents: 5 }])
+  })
+}
 
 story("a migration can be rolled back, and its tasks wait until it returns", function*({ host }) {
   const v1 = release({ euros: Schema.Int })

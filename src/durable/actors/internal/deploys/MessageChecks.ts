@@ -1,20 +1,21 @@
-/** Checks that a starting release can handle the stored sends, reminders and jobs. */
+/** Checks that a starting release can handle the stored sends, reminders, jobs and tasks. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { isUnsafe } from "../../../../network/codec/translation/differences.js"
-import { adviceOn } from "../../../../network/codec/translation/edits.js"
+import { isUndeclared } from "../../../../network/codec/translation/edits.js"
 import type { Environment } from "../partition/Environment.js"
 import type * as records from "../rows/records.js"
 import { nameOf as actorName } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Start } from "../schemas/Formats.js"
 import {
+  adviceIn,
   canRead,
   type Chain,
   findingsBetween,
+  isInPayload,
   kindOf,
   partOf,
-  prefixOf,
   readerIn,
   tagIn
 } from "../schemas/manifests.js"
@@ -26,7 +27,7 @@ import { type Failure, refuse, versionAdvice } from "./refusals.js"
 export class MessageChecks {
   constructor(private readonly env: Environment, private readonly type: ActorType) {}
 
-  /** A message that has only lost its class or a field becomes a dead letter, and refuses no start. */
+  /** The message of an actor that has only lost its class or a field becomes a dead letter, and refuses no start. */
   admitMessages(
     others: ReadonlyArray<Chain>,
     formats: ReadonlyArray<records.Manifest>
@@ -36,7 +37,8 @@ export class MessageChecks {
       const reader = readerIn(reading, "message", written)
       if (reader === undefined) return written.version < type.manifest.version ? [versionAdvice(type, written)] : []
       const findings = findingsBetween(written, reader, part)
-      return findings.filter(isUnsafe).map((one) => adviceOn(one, findings, prefixOf(part)))
+      return findings.filter((one) => isUnsafe(one) || (isUndeclared(one) && isInPayload(written, part)))
+        .map((one) => adviceIn(written, part, one, findings))
     }
     const isSuspect = (written: records.Manifest) =>
       written.parts.some(([part]) =>
@@ -46,9 +48,8 @@ export class MessageChecks {
         )
       )
     if (!formats.some(isSuspect)) return Effect.void
-    const messages = Stream.filter(pendingMessages(env.reads.patient), (one) => one.type === name)
     return Stream.runForEach(
-      messages,
+      pendingMessages(env, type),
       ({ id, kind, message }) =>
         Effect.flatMap(env.formats.manifestOf(message.format), (written) => {
           const isLost = !canRead(chain, "message", written, message) &&
@@ -84,12 +85,12 @@ export class MessageChecks {
 
   /** Fails if a stored job has the class of a message of this release, or the reverse. */
   admitRoles(starts: ReadonlyArray<Start>): Effect.Effect<void, Failure> {
-    const { env: { reads }, type: { jobs, name } } = this
+    const { env, type: { jobs, name } } = this
     return Effect.flatMap(this.movedSince(starts), (moved) =>
       moved.size === 0 ? Effect.void : Stream.runForEach(
-        pendingMessages(reads.patient),
-        ({ id, kind, message: { tag }, type }) =>
-          type === name && moved.has(tag) && jobs.includes(tag) !== (kind === "job")
+        pendingMessages(env, this.type),
+        ({ id, kind, message: { tag } }) =>
+          moved.has(tag) && jobs.includes(tag) !== (kind === "job" || kind === "task")
             ? refuse(this.type, [
               `The ${kind} ${tag} for ${actorName(name, id)} is stored.`,
               moveAdvice(tag, kind === "job")

@@ -11,7 +11,7 @@ import { type Chain, editsPart, isState, kindOf, nameOf, partOf, tagIn } from ".
 import type { Variant } from "../schemas/roles.js"
 import { type Dropped, reusedNames, undeclaredDrops } from "./droppedFields.js"
 import { lostRenames, valuesOf } from "./lostRenames.js"
-import { type Failure, refuse } from "./refusals.js"
+import { type Failure, refuse, untilConverted } from "./refusals.js"
 import type { Senders } from "./Senders.js"
 
 export class NameChecks {
@@ -57,9 +57,9 @@ export class NameChecks {
 
   /** Fails at the first state or row that has a value in one of the fields that were found for its format. */
   private refuseStored(found: ReadonlyMap<string, ReadonlyArray<Dropped>>, part: string): Effect.Effect<void, Failure> {
-    const { env: { reads }, type } = this
+    const { env, type } = this
     if ([...found.values()].every(({ length }) => length === 0)) return Effect.void
-    return Stream.runForEach(valuesOf(reads.patient, type.name, part), ([{ bytes, format }, subject]) => {
+    return Stream.runForEach(valuesOf(env, type, part), ([{ bytes, format }, subject]) => {
       const one = found.get(format)?.find(({ isIn }) => isIn(bytes))
       if (one === undefined) return Effect.void
       const fact = one.path === tagIn(part) ? "is stored" : `has a value in ${one.path}`
@@ -71,16 +71,16 @@ export class NameChecks {
     others: ReadonlyArray<Chain>,
     formats: ReadonlyArray<records.Manifest>
   ): Effect.Effect<void, Failure> {
-    const { env: { reads }, type: { chain, name } } = this
+    const { env, type, type: { chain } } = this
     const lines = new Map(formats.map((written) => [nameOf(written), lostRenames(chain, others, formats, written)]))
     const parts = [...lines.values()].flatMap((ofFormat) => [...ofFormat.keys()])
     return Effect.forEach(
       new Set(parts.map((part) => isState(part) ? part : kindOf(part))),
       (source) =>
-        Stream.runForEach(valuesOf(reads.patient, name, source), ([{ format, tag }, subject]) => {
+        Stream.runForEach(valuesOf(env, type, source), ([{ format, tag }, subject]) => {
           const lost = lines.get(format)?.get(partOf(kindOf(source), tag))
           const until = isState(source) || source === "message"
-            ? "until DurableActors.migrate has finished"
+            ? untilConverted(type)
             : "while such values are kept"
           return lost === undefined ? Effect.void : refuse(this.type, [
             `${subject} has a value in ${lost.stored}, and this release calls that field ${lost.present}.`,
@@ -105,7 +105,7 @@ export class NameChecks {
           if (former === undefined) continue
           const format = nameOf(written)
           const values = Stream.filter(
-            valuesOf(env.reads.patient, type.name, part),
+            valuesOf(env, type, part),
             ([value]) => value.format === format && value.tag === tagIn(part)
           )
           const subject = running.some(([other]) => other !== undefined && nameOf(other) === format)

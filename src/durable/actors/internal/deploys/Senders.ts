@@ -26,6 +26,7 @@ import type { Manifest } from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { findingsInForce, type Spent } from "../schemas/history.js"
 import {
+  adviceIn,
   type Chain,
   findingsBetween,
   hasRemoved,
@@ -71,7 +72,7 @@ const obstaclesIn = (reader: Manifest, written: Manifest, part: string, spent: S
   const findings = findingsInForce(written, reader, part, spent)
   return findings.filter((one) => isBack ? refusesAll(one) : isUnsafe(one) || isUndeclared(one)).map((one) => {
     const path = prefixOf(part) + one.fields!.join(".")
-    return spent.has(path) ? spentAdvice(path, spent.get(path)!) : adviceOn(one, findings, prefixOf(part), false)
+    return spent.has(path) ? spentAdvice(path, spent.get(path)!) : adviceIn(written, part, one, findings, false)
   })
 }
 

@@ -6,7 +6,7 @@
  * | a release that | is refused if |
  * |---|---|
  * | has started last, and alone | never |
- * | is new | it cannot read a state, a row or a stored message that a running host or the last one can |
+ * | is new | it cannot read a state, a row, a stored message or a waiting task that a running host or the last one can |
  * | is new | it lacks a field or a collection that a stored value or a running host has, and does not declare that |
  * | is new | it uses the name of a removed field or collection again, and a former value is still stored |
  * | brings a migration | actors have been converted by another migration to its version, which was taken back |

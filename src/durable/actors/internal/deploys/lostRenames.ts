@@ -1,15 +1,18 @@
 /** Finds the lines of `renamed` that a release has dropped too early. A field would get its default, and hide its value. */
 import * as Stream from "effect/Stream"
 import { namesIn } from "../../../../network/codec/translation/edits.js"
+import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
 import { part as escaped } from "../rows/rowKeys.js"
 import { nameOf } from "../runtime/Waits.js"
+import type { ActorType } from "../schemas/ActorType.js"
 import { isDeletedSinceRename } from "../schemas/history.js"
 import {
   type Chain,
   editsOf,
   editsPart,
   findingsBetween,
+  isInPayload,
   isState,
   kindOf,
   prefixOf,
@@ -18,7 +21,7 @@ import {
   tagIn
 } from "../schemas/manifests.js"
 import { expand, readable, rowsOf } from "../stores/listings.js"
-import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
+import type { ActorStoreError } from "../stores/types.js"
 import { haveSameKind } from "./basicKinds.js"
 import { contentsOf, pendingMessages } from "./pending.js"
 
@@ -52,7 +55,8 @@ const lineFor = (chain: Chain, history: ReadonlyArray<records.Manifest>, written
     const hasRemoval = isDeclared === true || editsOf(written, part).removed?.includes(present.fields!.join("."))
     const mayBeSame = skipped && present.added && haveSameKind(skipped.field.of, present.added.field.of)
     if (hasRemoval && (!mayBeSame || [...names].some((name) => isDeletedSinceRename(history, part, name)))) continue
-    const [stored, name] = [prefixOf(part) + fields.join("."), present.fields!.at(-1)!]
+    const stored = isInPayload(written, part) ? fields.slice(1).join(".") : prefixOf(part) + fields.join(".")
+    const name = present.fields!.at(-1)!
     const line = `\`renamed: { ${JSON.stringify(stored)}: ${JSON.stringify(name)} }\``
     return { stored, present: name, line: reader === chain[0] ? line : `${line} in \`migration.from\`` }
   }
@@ -81,11 +85,11 @@ export const lostRenames = (
 
 /** Lists the stored values of one kind or one collection, and says what each is. The keys of all types share a table. */
 export const valuesOf = (
-  store: ActorStoreService,
-  type: string,
+  env: Environment,
+  owner: ActorType,
   part: string
 ): Stream.Stream<readonly [records.Value, string], ActorStoreError> => {
-  const [kind, tag] = [kindOf(part), tagIn(part)]
+  const [store, type, kind, tag] = [env.reads.patient, owner.name, kindOf(part), tagIn(part)]
   if (isState(part)) {
     return Stream.map(
       contentsOf(store, type, tag),
@@ -94,7 +98,7 @@ export const valuesOf = (
   }
   if (kind === "message") {
     return Stream.map(
-      pendingMessages(store),
+      pendingMessages(env, owner),
       ({ id, kind, message }) => [message, `The ${kind} ${message.tag} for ${nameOf(type, id)}`]
     )
   }

@@ -4,9 +4,13 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { decodeRow, type TaskRow } from "../operations/taskShards.js"
+import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
 import { actorKey, generationPrefix } from "../rows/rowKeys.js"
 import { type Client, type Draft, lockRow, notePrefixes, recordRow } from "../rows/transactions.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import { isOfTask } from "../schemas/manifests.js"
 import * as listings from "../stores/listings.js"
 import { type ActorStoreError, type ActorStoreService, afterAllKeys, type Range } from "../stores/types.js"
 
@@ -48,7 +52,7 @@ export const contentsOf: typeof listings.contentsOf = (store, type, tag, sample)
     listings.contentsOf(store, type, tag, sample)
   )
 
-type Pending = listings.Addressed & { readonly kind: keyof typeof listings.tableOf }
+type Pending = listings.Addressed & { readonly kind: keyof typeof listings.tableOf | "task" }
 
 /** Returns the parts and the outcomes of a transaction that an actor has started. */
 export const messagesOf = (client: Client): ReadonlyArray<Pending> => {
@@ -70,9 +74,28 @@ const messagesInDraft = ({ step: { rows, sends } }: Draft): ReadonlyArray<Pendin
   })
 ]
 
-/** Lists the sends, the jobs and the reminders, and the messages that will become such. */
-export const pendingMessages = (store: ActorStoreService): Stream.Stream<Pending, ActorStoreError> =>
-  listings.expand(draftsOf(store), messagesInDraft).pipe(
+/** Lists the tasks that are rows of their shards, each as the job that it will become. */
+const waitingTasks = (env: Environment, type: string): Stream.Stream<Pending, ActorStoreError> =>
+  Stream.flattenIterable(Stream.mapEffect(
+    contentsOf(env.reads.patient, type, "tasks"),
+    ({ id, state }) =>
+      Effect.map(
+        decodeRow<TaskRow>(env, { type, id }, state),
+        (row): ReadonlyArray<Pending> =>
+          row ? [{ kind: "task", type, id, message: { ...row.run, bytes: Uint8Array.from(row.run.bytes) } }] : []
+      )
+  ))
+
+/** Lists the sends, the jobs and the reminders of a type, and the messages that will become such. */
+export const pendingMessages = (
+  env: Environment,
+  { manifest, name }: ActorType
+): Stream.Stream<Pending, ActorStoreError> => {
+  const store = env.reads.patient
+  return listings.expand(draftsOf(store), messagesInDraft).pipe(
     Stream.concat(listings.expand(notesOf(store, notePrefixes.Record), messagesInRecord)),
-    Stream.concat(listings.storedMessages(store))
+    Stream.concat(listings.storedMessages(store)),
+    Stream.filter(({ type }) => type === name),
+    Stream.concat(isOfTask(manifest) ? waitingTasks(env, name) : Stream.empty)
   )
+}

@@ -5,7 +5,17 @@ import { adviceOn } from "../../../../network/codec/translation/edits.js"
 import { IncompatibleActor } from "../errors.js"
 import type * as records from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { ageOf, type Chain, findingsBetween, hasGap, prefixOf, readerIn, sideOf, tagIn } from "../schemas/manifests.js"
+import {
+  ageOf,
+  type Chain,
+  findingsBetween,
+  hasGap,
+  isOfTask,
+  prefixOf,
+  readerIn,
+  sideOf,
+  tagIn
+} from "../schemas/manifests.js"
 import { gapAdvice, keyAdvice, refusesKeys } from "../schemas/rowChanges.js"
 import type { ActorStoreError } from "../stores/types.js"
 
@@ -18,10 +28,14 @@ export const refuse = (
 
 export const lacks = ([own]: Chain, part: string): boolean => own !== undefined && sideOf(own, part) === undefined
 
+/** Says for how long the stored values need a migration or a rename. */
+export const untilConverted = ({ manifest }: ActorType): string =>
+  `until ${isOfTask(manifest) ? "the earlier tasks have run, and " : ""}DurableActors.migrate has finished`
+
 export const versionAdvice = (type: ActorType, written: records.Manifest): string =>
   ageOf("state", written, type.manifest) === "later"
     ? `Deploy a release with version ${written.version} or a later one.`
-    : `Declare a \`migration\` from version ${written.version}, and keep it until DurableActors.migrate has finished.`
+    : `Declare a \`migration\` from version ${written.version}, and keep it ${untilConverted(type)}.`
 
 /** Says what to write so that a type reads the states or rows of a format, beyond what its `problem` says. */
 export const adviceFor = (

@@ -4,10 +4,11 @@ import { type Edition, editionDifferences } from "../../../../network/codec/desc
 import { uncomparedFilters } from "../../../../network/codec/description/ownFilters.js"
 import { bare } from "../../../../network/codec/description/typeNames.js"
 import { differenceOf, isUnsafe } from "../../../../network/codec/translation/differences.js"
-import { adviceOn, isUndeclared, namesIn } from "../../../../network/codec/translation/edits.js"
+import { isUndeclared, namesIn } from "../../../../network/codec/translation/edits.js"
 import type { Finding } from "../../../../network/codec/translation/relation.js"
 import type { Manifest } from "../rows/records.js"
 import {
+  adviceIn,
   type Chain,
   editsOf,
   editsPart,
@@ -85,7 +86,7 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
   const forward = findingsBetween(before, after, part).filter((one) => one.before !== "never")
   const { removed = [] } = editsOf(before, part)
   for (const one of forward) {
-    const text = adviceOn(one, forward, prefix)
+    const text = adviceIn(before, part, one, forward)
     if (kind === "message" && after.version > before.version && (isUnsafe(one) || isUndeclared(one))) {
       add(
         "NeedsMigration",

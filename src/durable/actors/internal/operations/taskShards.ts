@@ -80,11 +80,13 @@ export const stateOfRow = ({ group, isDelayed }: TaskRow): TaskState => {
 }
 
 /** Returns the value in a row of a collection, or undefined if it is damaged. JSON is the slow way, with a number for each byte. */
-export const valueIn = Effect.fnUntraced(
-  function*<A>(env: Environment, shard: Address, tag: string, bytes: Uint8Array) {
-    const [row] = readable(() => records.collectionRow.decode(bytes))
-    if (row === undefined) return undefined
-    const value = { ...row, tag }
+export const valueIn = <A>(env: Environment, shard: Address, tag: string, bytes: Uint8Array) => {
+  const [row] = readable(() => records.collectionRow.decode(bytes))
+  return row === undefined ? Effect.succeed(undefined) : decodeRow<A>(env, shard, { ...row, tag })
+}
+
+export const decodeRow = Effect.fnUntraced(
+  function*<A>(env: Environment, shard: Address, value: records.Value) {
     const type = env.types.get(shard.type)?.type
     const format = type && (yield* env.formats.fetch(type, value))
     const manifest = yield* env.formats.manifestOf(value.format)

@@ -3,7 +3,7 @@ import * as Result from "effect/Result"
 import { createHash } from "node:crypto"
 import { Reader, Writer } from "../../../../network/codec/bytes.js"
 import { readSide } from "../../../../network/codec/description/description.js"
-import type { Edits } from "../../../../network/codec/translation/edits.js"
+import { adviceOn, type Edits } from "../../../../network/codec/translation/edits.js"
 import { type Finding, findingsOf, Refusal, type Relation } from "../../../../network/codec/translation/relation.js"
 import { type EditedSide, relateSides } from "../../../../network/codec/translation/sides.js"
 import { jsonOf } from "../../../../network/codec/values/json.js"
@@ -77,6 +77,23 @@ export const taskMarksOf = (type: string): ReadonlyArray<string> => [`${type}.Be
 
 export const isOfTask = ({ parts, type }: Manifest): boolean =>
   taskMarksOf(type).every((tag) => parts.some(([name]) => name === partOf("message", tag)))
+
+/** Whether the paths of a part begin within a payload, as those in the options of `Task.make` do. */
+export const isInPayload = (manifest: Manifest, part: string): boolean =>
+  kindOf(part) === "message" && isOfTask(manifest)
+
+/** Says what to write about one of the findings in a part. */
+export const adviceIn = (
+  written: Manifest,
+  part: string,
+  finding: Finding,
+  all: ReadonlyArray<Finding>,
+  isCarried?: boolean
+): string => {
+  if (!isInPayload(written, part)) return adviceOn(finding, all, prefixOf(part), isCarried)
+  const inPayload = (one: Finding): Finding => ({ ...one, fields: one.fields?.slice(1) ?? [] })
+  return adviceOn(inPayload(finding), all.map(inPayload), "", false)
+}
 
 /** Whether a value needs a migration to reach a reader, or comes from beyond one. Only states, rows and messages do. */
 export const ageOf = (kind: Kind, written: Manifest, reader: Manifest): "earlier" | "same" | "later" => {
