@@ -4,7 +4,7 @@ import { DurableActor, DurableActors, NodeId } from "synod"
 import { actorKey, partitionOf } from "synod/durable/actors/internal/rows/rowKeys"
 import { recover } from "synod/durable/actors/internal/stores/archive/recover"
 import { makeMemory } from "synod/durable/actors/internal/stores/memory"
-import { ActorStoreError, serverChanged } from "synod/durable/actors/internal/stores/types"
+import { ActorStoreError, ServerChanged } from "synod/durable/actors/internal/stores/types"
 import { isReplaced } from "synod/services/consensus/internal/timelines/sides"
 import { describe, expect, it } from "vitest"
 import { Account, ask, Balance, Deposit, tell, Transfer } from "./bank.js"
@@ -54,7 +54,7 @@ const withBank = (name, body) => {
           const isLook = method === "coordinate" && given.flat().length === 0
           return isLook || bound === undefined || server.isRun(bound)
             ? server[method](...given)
-            : Effect.fail(new ActorStoreError({ detail: serverChanged }))
+            : Effect.fail(new ServerChanged())
         }),
         2
       )

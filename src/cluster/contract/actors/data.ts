@@ -31,6 +31,8 @@ const Troubled = Struct({
   reason: Text,
   seconds: Num,
   mailbox: Num,
+  /** True if its only trouble is the lock of a transaction. */
+  isLock: Schema.optional(Flag),
   /** Set if the entry stands for all tasks of its type that have one `cause`. Its `reason` is that of the oldest. */
   tasks: Schema.optional(Struct({ cause: Text, count: Num }))
 })

@@ -9,8 +9,7 @@ export const isTransaction = ({ type }: { readonly type: string }): boolean => t
 const lasts = ({ seconds }: OpenTransaction): boolean => seconds >= 1
 
 /** A host also counts a locked actor as slow. That is no long job, and the list of transactions has it. */
-const longJobsOf = ({ slow }: HostReport) =>
-  slow.filter(({ reason }) => !/^the transaction \S+ has locked it /.test(reason))
+const longJobsOf = ({ slow }: HostReport) => slow.filter(({ isLock }) => isLock !== true)
 
 const oldestFirst = (a: { readonly seconds: number }, b: { readonly seconds: number }) => b.seconds - a.seconds
 

@@ -55,6 +55,8 @@ export interface Trouble {
   readonly isSlow?: boolean
   /** True if it is about code that is still running, which a pause does not stop. A paused actor has no other troubles. */
   readonly isRunning?: boolean
+  /** True if it is the lock of a transaction. */
+  readonly isLock?: boolean
   /** One of `topics`. The next owner of the partition inherits a trouble that has one. */
   readonly topic?: string | undefined
   /** The topic of a more general trouble of the actor, whose reason would only repeat this one. */

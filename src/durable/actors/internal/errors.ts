@@ -60,6 +60,9 @@ export class OperationRefused extends Data.TaggedError("OperationRefused")<{
   }
 }
 
+/** The crash of a view whose handler has changed something. */
+export class ViewWrites extends TypeError {}
+
 /** The detail of `KeyReused` for a key whose message has become a dead letter. */
 export const deadLetterOf = (tag: string): string =>
   `the key belongs to an earlier ${tag}, a dead letter that \`resend\` may have executed`

@@ -167,7 +167,7 @@ export class Activation implements Actor, Runnable {
   }
 
   private holdBack(item: MailboxItem, admission: Admission): void {
-    if (admission._tag === "Refuse") this.decline(item, admission.reason, admission.detail)
+    if (admission._tag === "Refuse") this.decline(item, admission.reason, admission.detail, admission.ground)
     if (admission._tag !== "Wait") return
     this.lifecycle.wait(describeWait(this, item, admission.reason), (resume, busy) => {
       busy.isBeforeAttempt = true
@@ -315,10 +315,10 @@ export class Activation implements Actor, Runnable {
     this.services.handovers.poke(this.epoch)
   }
 
-  decline(item: MailboxItem, reason: records.Refusal, detail: string): void {
+  decline(item: MailboxItem, reason: records.Refusal, detail: string, ground?: records.Ground): void {
     for (const feature of this.services.features) feature.onDecline?.(this, item, reason, detail)
     this.finish(item)
-    item.onDeclined(reason, detail)
+    item.onDeclined(reason, detail, ground)
   }
 
   commit(item: MailboxItem, edit: (draft: Draft) => void): Result {

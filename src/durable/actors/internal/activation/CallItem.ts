@@ -1,7 +1,7 @@
 /** An ask or a tell in a mailbox. Its caller waits for the outcome, until a deadline. */
-import type * as Cause from "effect/Cause"
+import * as Cause from "effect/Cause"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import { textOf } from "../errors.js"
+import { textOf, ViewWrites } from "../errors.js"
 import { callIdOf, type Delivery, type Epoch } from "../partition/Epoch.js"
 import { workIn } from "../rows/origins.js"
 import type * as records from "../rows/records.js"
@@ -54,7 +54,8 @@ export class CallItem extends Item implements Arrival, WaitingCall {
     actor.finish(this)
     this.key?.release()
     const detail = `${this.message.tag} for ${actor.name} crashed: ${textOf(cause)}`
-    this.epoch.answer(this.delivery, { _tag: "Crashed", detail })
+    const ground = Cause.squash(cause) instanceof ViewWrites ? "ViewWrites" : undefined
+    this.epoch.answer(this.delivery, { _tag: "Crashed", detail, ground })
   }
 
   onDeclined(reason: records.Refusal, detail: string): void {

@@ -50,8 +50,8 @@ export abstract class Item implements MailboxItem {
 
   begin(_draft: Draft, _decoded?: Tagged): void {}
 
-  onRefusal(actor: Actor, { detail, reason }: Refused): void {
-    actor.decline(this, reason, detail)
+  onRefusal(actor: Actor, { detail, ground, reason }: Refused): void {
+    actor.decline(this, reason, detail, ground)
   }
 
   onCrash(actor: Actor, cause: Cause.Cause<unknown>): void {

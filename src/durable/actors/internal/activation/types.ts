@@ -22,7 +22,12 @@ export type Admission =
     readonly reason: string
     readonly until: (resume: () => void) => AnyFiber | undefined | void
   }
-  | { readonly _tag: "Refuse"; readonly reason: records.Refusal; readonly detail: string }
+  | {
+    readonly _tag: "Refuse"
+    readonly reason: records.Refusal
+    readonly detail: string
+    readonly ground?: records.Ground
+  }
   /** The item has been dealt with, and the mailbox continues with the next one. */
   | { readonly _tag: "Taken" }
 
@@ -89,7 +94,7 @@ export interface MailboxItem extends Input {
   /** It will not be tried again soon. Returns false if it has to come again, because its dead letter cannot be stored. */
   giveUp(actor: Actor, cause: string, pauseMillis?: number): boolean
   /** It has left its actor without a step. Tells whoever has offered it. */
-  onDeclined(reason: records.Refusal, detail: string): void
+  onDeclined(reason: records.Refusal, detail: string, ground?: records.Ground): void
 }
 
 /** A call or a send, as it arrives from its sender. */
@@ -165,7 +170,7 @@ export interface Actor extends Subject {
   /** Ends an item whose step has been submitted, or that needs none. */
   finish(item: MailboxItem): void
   /** Ends an item without a step. A caller gets the refusal. A stored message stays where it is, and comes again. */
-  decline(item: MailboxItem, reason: records.Refusal, detail: string): void
+  decline(item: MailboxItem, reason: records.Refusal, detail: string, ground?: records.Ground): void
   /** Takes a step for an item that runs no handler and leaves the state as it is. `edit` fills the draft. */
   commit(item: MailboxItem, edit: (draft: Draft) => void): Result
   /** Applies the step that the actor has prepared, or drops it. The actor must be loaded. Its mailbox then continues. */

@@ -72,8 +72,13 @@ const unknownIn = (bytes: Uint8Array): string | undefined => {
 }
 
 /** Whether a refused call may have been executed. One without a deadline always has a receipt. */
-const isInDoubt = (waiting: Waiting, { epoch }: Answer<Uint8Array>, reason: records.Refusal, detail: string): boolean =>
-  epoch !== waiting.firstEpoch && waiting.deadline < Infinity && mayHideExecution(waiting.body, reason, detail)
+const isInDoubt = (
+  waiting: Waiting,
+  { epoch }: Answer<Uint8Array>,
+  reason: records.Refusal,
+  ground?: records.Ground
+): boolean =>
+  epoch !== waiting.firstEpoch && waiting.deadline < Infinity && mayHideExecution(waiting.body, reason, ground)
 
 const refusalUnder = (lease: Lease | undefined): Refused | undefined =>
   lease?.isLost === true
@@ -250,7 +255,7 @@ export class Caller {
     const refusal = answer.status === "Done" ? unknownIn(answer.outcome!) : undefined
     if (refusal !== undefined) {
       waiting.last = undefined
-      waiting.isSent = isInDoubt(waiting, answer, "Unknown", refusal)
+      waiting.isSent = isInDoubt(waiting, answer, "Unknown")
       if (!waiting.isSent) waiting.firstEpoch = undefined
       waiting.unknown = { epoch: answer.epoch, detail: refusal }
       return
@@ -270,7 +275,7 @@ export class Caller {
         const { detail, reason } = outcome
         return this.failure(
           waiting,
-          isInDoubt(waiting, answer, reason, detail)
+          isInDoubt(waiting, answer, reason, outcome.ground)
             ? new OutcomeUnknown({ reason: reason === "Overloaded" ? "Deadline" : "SessionExpired" })
             : new Refused({ reason: reason === "Unknown" ? "Unsupported" : reason, detail })
         )

@@ -38,7 +38,7 @@ export const witnessAsk = (
   return (outcome) => {
     if (outcome._tag === "Success" || outcome._tag === "View") onAnswer(`success ${textOf(outcome.value)}`)
     if (outcome._tag === "Failure") onAnswer(`failure ${textOf(outcome.value)}`)
-    if (outcome._tag === "Crashed" && outcome.detail.includes("its handler may only read")) onAnswer(handlerWrites)
+    if (outcome.ground === "ViewWrites") onAnswer(handlerWrites)
   }
 }
 

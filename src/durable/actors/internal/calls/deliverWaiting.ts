@@ -42,9 +42,10 @@ const poolAdvice = "The call is inside a SQL transaction, and the relay needs an
 const cannotPeek =
   "A transaction cannot read the inbox itself above READ COMMITTED, or without the right to SELECT from its table"
 
-/** Whether a delivery has failed inside a transaction, which a repetition would keep open. */
-export const holdsConnection = (error: unknown): boolean =>
-  error instanceof OperationRefused && error.detail.endsWith(poolAdvice)
+/** A delivery has failed inside a transaction, which a repetition would keep open. */
+class InTransaction extends OperationRefused {}
+
+export const holdsConnection = (error: unknown): boolean => error instanceof InTransaction
 
 const reasonOf = (cause: unknown): string => typeof cause === "string" ? cause : briefOf(cause)
 
@@ -96,7 +97,10 @@ export const deliverWaiting = (
 
     const all = lane ?? ""
     const onAnotherConnection = (advice: string) =>
-      Effect.mapError(request(all, inTransactionMillis), (cause) => `${reasonOf(cause)}. ${advice}`)
+      Effect.mapError(
+        request(all, inTransactionMillis),
+        (cause) => new InTransaction({ reason: "Conflict", detail: `${reasonOf(cause)}. ${advice}` })
+      )
     switch (peeked ?? (yield* inboxOf(env)?.peek(env, { type, id, lane }) ?? Effect.succeed(undefined))) {
       case undefined:
         return yield* request(all, timeout)
@@ -108,9 +112,11 @@ export const deliverWaiting = (
         return yield* onAnotherConnection(`${cannotPeek}. ${poolAdvice}`)
     }
   }).pipe(Effect.mapError((cause) => {
-    const reason = reasonOf(cause)
+    const [reason, Refusal] = cause instanceof InTransaction
+      ? [cause.detail, InTransaction]
+      : [reasonOf(cause), OperationRefused]
     const detail = `rows for ${nameOf(type, id)} may wait in the SQL inbox, and could not be delivered first: ${reason}`
-    return new OperationRefused({ reason: "Conflict", detail })
+    return new Refusal({ reason: "Conflict", detail })
   }))
 
 /** Delivers the rows that this node has joined to transactions for an actor. Returns undefined if none can wait. */

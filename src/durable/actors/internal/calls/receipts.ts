@@ -11,9 +11,6 @@ import * as records from "../rows/records.js"
 /** A key must outlast the deadline of its call by this time, because the last attempt may still be on its way. */
 const maxTransitMillis = 600_000
 
-/** Callers recognize a slow read by this beginning of its refusal. */
-export const keyNotRead = "its key could not be read"
-
 /** Apart from a slow read, an owner gives any other reason only after it has found the key to be new. */
 const reasonsOfLookup: ReadonlyArray<records.Refusal> = ["Unknown", "Unsupported", "KeyReused"]
 
@@ -22,8 +19,8 @@ export const canOmitReceipt = ({ env }: Epoch, { call: { session, timeout = Infi
   !isDurable(session) && timeout + maxTransitMillis < env.settings.keyLifetime
 
 /** The caller's rule: whether an owner can give this refusal although an earlier owner has executed the call. */
-export const mayHideExecution = (body: Uint8Array, reason: records.Refusal, detail: string): boolean => {
-  if (!reasonsOfLookup.includes(reason) && !detail.startsWith(keyNotRead)) return false
+export const mayHideExecution = (body: Uint8Array, reason: records.Refusal, ground?: records.Ground): boolean => {
+  if (!reasonsOfLookup.includes(reason) && ground !== "KeyNotRead") return false
   const call = records.body.decode(body)
   return call._tag === "Message" && call.key?.isDerived === false
 }

@@ -14,7 +14,7 @@ import { fenced } from "../../../../services/consensus/internal/timelines/messag
 import { isNote } from "../../../../services/consensus/internal/timelines/notes.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import { identityIn, note, numberOf } from "../stores/lineage.js"
-import { ActorStoreError, type ActorStoreService, serverChanged } from "../stores/types.js"
+import { ActorStoreError, type ActorStoreService, ServerChanged } from "../stores/types.js"
 import type { Marked } from "./Lineage.js"
 import { hostsIn } from "./notes.js"
 import { messageOf, sideIn } from "./sides.js"
@@ -145,7 +145,7 @@ export class Timelines {
         (result) =>
           server === undefined || (server.started === this.server?.started && !rules.isFenced)
             ? Effect.succeed(result)
-            : Effect.fail(new ActorStoreError({ detail: serverChanged }))
+            : Effect.fail(new ServerChanged())
       )
     })
     const guarded = Effect.suspend(() =>
@@ -168,7 +168,7 @@ export class Timelines {
     return Effect.suspend(() =>
       this.hasFailed || this.rules.obstacle !== undefined ? afterLook() : Effect.catch(guarded, (error) => {
         this.hasFailed = true
-        return error.detail === serverChanged ? afterLook() : Effect.fail(error)
+        return error instanceof ServerChanged ? afterLook() : Effect.fail(error)
       })
     )
   }

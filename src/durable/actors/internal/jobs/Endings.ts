@@ -9,7 +9,7 @@ import { jobRecordOf } from "../step/journal.js"
 import { chargeOfResult, type Outbox } from "../step/Outbox.js"
 import { isOmission } from "../step/Repetitions.js"
 import { stamped, usedKeys } from "../step/UsedKeys.js"
-import { lastMessage, noMessage, noticeOf } from "./attempts.js"
+import { lastMessage, noticeOf } from "./attempts.js"
 import { fetchFormats } from "./formats.js"
 import { awaitsVerdict, type Job, lookAgainMillis, noteObstacle, subjectOf, whileWaiting } from "./Job.js"
 import type { JobTable } from "./JobTable.js"
@@ -27,24 +27,24 @@ interface End {
 export class Endings {
   constructor(private readonly env: Environment, private readonly table: JobTable, private readonly outbox: Outbox) {}
 
-  giveUp(job: Job, text: string): void {
-    const isHeld = this.env.controls?.holdGiveUp(job.epoch, job.row.key, () => this.reportFailure(job, text))
-    if (isHeld !== true) this.reportFailure(job, text)
+  giveUp(job: Job, text: string, isDone = false): void {
+    const isHeld = this.env.controls?.holdGiveUp(job.epoch, job.row.key, () => this.reportFailure(job, text, isDone))
+    if (isHeld !== true) this.reportFailure(job, text, isDone)
   }
 
   /** Sends the actor the message of `onGiveUp`, or else makes the job a dead letter. */
-  private reportFailure(job: Job, text: string): void {
+  private reportFailure(job: Job, text: string, isDone: boolean): void {
     const { epoch } = job
     const { counters, journal, reads, settings, tasks } = this.env
     // if the last attempt has run at a former owner, this node may not have read the job yet
     const fetch = job.options?.onGiveUp && fetchFormats(job)
     if (fetch !== undefined) {
-      return reads.insist(epoch, fetch, () => job.status === "waiting" && this.reportFailure(job, text))
+      return reads.insist(epoch, fetch, () => job.status === "waiting" && this.reportFailure(job, text, isDone))
     }
     counters.jobsGivenUp++
     const cause = text.slice(0, settings.maxStepBytes / 16)
     // such a job has done its work, so `onGiveUp` must not tell its actor the opposite
-    const hasSucceeded = text.includes(noMessage) || isOmission("job", text)
+    const hasSucceeded = isDone || isOmission("job", text)
     const notice = noticeOf(job)
     const hasLastMessage = (job.options?.onGiveUp ?? notice) !== undefined && !hasSucceeded
     whileWaiting(job, hasLastMessage ? lastMessage(job, cause) : Effect.fail("none"), (exit) => {

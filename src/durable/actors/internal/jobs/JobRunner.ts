@@ -14,7 +14,7 @@ import type { Runnable } from "../runtime/Scheduler.js"
 import type { Outbox } from "../step/Outbox.js"
 import { expiryDetail } from "../step/UsedKeys.js"
 import { Attempt, noteFailure, type Outcome } from "./Attempt.js"
-import { isHopeless, nextDelay, Parked, Unreadable, withFailure } from "./attempts.js"
+import { isHopeless, nextDelay, NoMessage, Parked, Unreadable, withFailure } from "./attempts.js"
 import { Endings } from "./Endings.js"
 import { fetchFormats } from "./formats.js"
 import { awaitsVerdict, type Job, lookAgainMillis, noteObstacle, restOf, subjectOf, whileWaiting } from "./Job.js"
@@ -227,7 +227,7 @@ export class JobRunner extends JobTable implements Runnable {
     this.suspects.clear(job.suspect)
     if (error instanceof Unreadable) return this.awaitRelease(job, error.message)
     noteFailure(job, cause)
-    if (isHopeless(cause)) return this.endings.giveUp(job, textOf(cause))
+    if (isHopeless(cause)) return this.endings.giveUp(job, textOf(cause), error instanceof NoMessage)
     whileWaiting(
       job,
       nextDelay(job, withFailure(job), cause),

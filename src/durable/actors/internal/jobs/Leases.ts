@@ -80,7 +80,8 @@ export class Leases {
       case "Failed":
         this.end(job)
         runner.suspects.clear(job.suspect)
-        runner.retry(job, report, report.delay)
+        if (report.isDone) runner.endings.giveUp(job, report.text, true)
+        else runner.retry(job, report, report.delay)
         break
       case "Interrupted":
         this.takeBack(job)

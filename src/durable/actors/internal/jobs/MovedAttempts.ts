@@ -16,7 +16,7 @@ import type { SpentKeys } from "../keys/SpentKeys.js"
 import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
 import { type Attempt, noteFailure, type Outcome, type Remote } from "./Attempt.js"
-import { isHopeless, nextDelay, Parked, Unreadable, withFailure } from "./attempts.js"
+import { isHopeless, nextDelay, NoMessage, Parked, Unreadable, withFailure } from "./attempts.js"
 import type { Job } from "./Job.js"
 import { storeNotes } from "./notes.js"
 import { failureOf } from "./retrySchedule.js"
@@ -136,7 +136,7 @@ class MovedAttempt implements Remote {
     noteFailure(job, cause)
     return Effect.map(
       isHopeless(cause) ? Effect.succeed(undefined) : nextDelay(job, withFailure(job), cause),
-      (delay): Report => ({ _tag: "Failed", ...failureOf(cause), delay })
+      (delay): Report => ({ _tag: "Failed", ...failureOf(cause), delay, isDone: error instanceof NoMessage })
     )
   }
 

@@ -136,8 +136,8 @@ const mistakeIn = (type: ActorType, result: object): string | undefined => {
     `it is a plain object with the fields of ${tag}. Return \`new ${tag}(fields)\`, or use \`Effect.asVoid\` if the job has no result`
 }
 
-/** Begins the failure of a job that has such a mistake. Only the text of a failure reaches another host. */
-export const noMessage = "the job has succeeded, but its result is no message: "
+/** The failure of a job that has such a mistake. It has done its work. */
+export class NoMessage extends Hopeless {}
 
 export const isStream = (value: unknown): value is Stream.Stream<Tagged, unknown> => Stream.isStream(value)
 
@@ -197,7 +197,9 @@ export const attempt = (
         return yield* sendsOf(attempted, type, result, trace)
       }
       const mistake = mistakeIn(type, result)
-      return mistake === undefined ? [] : yield* new Hopeless({ message: noMessage + mistake })
+      return mistake === undefined
+        ? []
+        : yield* new NoMessage({ message: `the job has succeeded, but its result is no message: ${mistake}` })
     })
   const work = epoch.env.settings.tracing && row.trace !== undefined
     ? traced(row.trace, row.job.tag, { key: actorKey, type: row.type, id: row.id }, run)

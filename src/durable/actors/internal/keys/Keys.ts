@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer"
 import type { Arrival, CallKey } from "../activation/types.js"
 import type { Caller } from "../calls/Caller.js"
-import { canOmitReceipt, keyNotRead } from "../calls/receipts.js"
+import { canOmitReceipt } from "../calls/receipts.js"
 import type { Feature, Host, Partition, RequestHandlers } from "../Feature.js"
 import { DueRows } from "../partition/DueRows.js"
 import type { Delivery, Epoch } from "../partition/Epoch.js"
@@ -126,7 +126,12 @@ export class Keys implements Feature {
       host.offer(epoch, name, id, item)
     }, () => {
       if (early?.status._tag === "Loading" && early.canSleep && !early.isAwake) host.stop(early)
-      epoch.decline(delivery, "Overloaded", `${keyNotRead} from the store before the deadline`)
+      epoch.decline(
+        delivery,
+        "Overloaded",
+        "its key could not be read from the store before the deadline",
+        "KeyNotRead"
+      )
     })
     return true
   }

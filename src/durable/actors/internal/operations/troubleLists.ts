@@ -106,7 +106,8 @@ const entriesOf = (actor: TroubledActor, now: number, classify: Classify): Reado
   const own = troubles.filter((one) => !isOfTasks(one))
   if (own.length === 0) return entries
   const seconds = own.reduce((oldest, one) => Math.max(oldest, ageOf(one)), 0)
-  return [...entries, { ...subject, reason: reasonsOf(own).join("; "), seconds, mailbox }]
+  const ofLock = own.every(({ isLock }) => isLock === true) && { isLock: true }
+  return [...entries, { ...subject, reason: reasonsOf(own).join("; "), seconds, mailbox, ...ofLock }]
 }
 
 /** Returns the first entry of each class, then the second of each, and so on. */

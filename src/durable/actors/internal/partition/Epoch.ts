@@ -232,12 +232,12 @@ export class Epoch {
     this.step({ delivery, outcome: records.outcome.encode(outcome) })
   }
 
-  decline(delivery: Delivery, reason: records.Refusal, detail: string): void {
+  decline(delivery: Delivery, reason: records.Refusal, detail: string, ground?: records.Ground): void {
     // a send behind an unhandled one has that as its reason, and thousands of those would fill the table
     if (isDurable(delivery.call.session) && this.isNext(delivery)) {
       this.declines.add(callIdOf(delivery.call), detail, this.env.tasks.now())
     }
-    this.reply(delivery, { _tag: "Refused", reason, detail } as records.Outcome) // it is one of two
+    this.reply(delivery, { _tag: "Refused", reason, detail, ground } as records.Outcome) // it is one of two
   }
 
   /** Answers at once, without a step. */

@@ -4,7 +4,7 @@
  */
 import { Buffer } from "node:buffer"
 import { isDurable } from "../../../../protocols/durable-actors/Types.js"
-import { type Actor, type Admission, type MailboxItem, refuse, taken, waitFor } from "../activation/types.js"
+import { type Actor, type Admission, type MailboxItem, taken, waitFor } from "../activation/types.js"
 import type { Feature, Partition } from "../Feature.js"
 import type { Environment } from "../partition/Environment.js"
 import { callIdOf, type Delivery } from "../partition/Epoch.js"
@@ -93,8 +93,9 @@ export class Quarantine implements Feature {
     if (verdict === "run") return undefined
     if (verdict === "wait") return waitFor("its turn after a takeover", (resume) => void (proceed = resume))
     if (item.call !== undefined) {
-      epoch.env.tasks.log(`${subject} cannot run: ${quarantined}`)
-      return refuse("Unsupported", `${subject} cannot run: ${quarantined}`)
+      const detail = `${subject} cannot run: ${quarantined}`
+      epoch.env.tasks.log(detail)
+      return { _tag: "Refuse", reason: "Unsupported", detail, ground: "Quarantined" }
     }
     // the marker must stay unless the message has gone for good, or the message would run again
     this.marked.delete(item)

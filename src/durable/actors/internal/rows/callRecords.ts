@@ -41,8 +41,8 @@ const AttemptReport = Schema.Union([
     hasOwnKeys: Flag
   }),
   TaggedStruct("Succeeded", { sends: List(Struct({ partition: Num, from: Text, to: Text, body: Bytes })) }),
-  /** Without a delay the job is given up. */
-  TaggedStruct("Failed", { text: Text, json: UndefinedOr(Text), delay: UndefinedOr(Num) }),
+  /** Without a delay the job is given up. It `isDone` if only its result is wrong. */
+  TaggedStruct("Failed", { text: Text, json: UndefinedOr(Text), delay: UndefinedOr(Num), isDone: Flag }),
   TaggedStruct("Interrupted", {}),
   /** The elements of a Stream that follow the first `after`. It gets `Done` after their commit, or `Crashed`. */
   TaggedStruct("Elements", { attempt: Text, after: Num, elements: List(Value) })
@@ -185,7 +185,24 @@ const LaterOutcome = Schema.Union([
   /** Stands for the answer of a key that has become a mark. That of a transaction has a hash of its `parts`. */
   TaggedStruct("Expired", { hasFailed: Flag, parts: UndefinedOr(Text) })
 ])
+/** What exactly has refused or crashed a message, where the runtime treats that case on its own. New ones go to the end. */
+const Ground = Schema.Literals([
+  "Other",
+  "TimedOut",
+  "NeedsMigration",
+  "Quarantined",
+  "Misplaced",
+  "ExceedsCommit",
+  "KeyNotRead",
+  "ViewWrites"
+])
+export type Ground = typeof Ground.Type
+const GroundedOutcome = Schema.Union([
+  TaggedStruct("Refused", { reason: Text, detail: Text, ground: Ground }),
+  TaggedStruct("Crashed", { detail: Text, ground: Ground })
+])
 export type Outcome = (typeof Outcome.Type | typeof LaterOutcome.Type | Transacted) & {
+  readonly ground?: Ground | undefined
   readonly isKeyUnused?: boolean
   /** Set if the call repeats one of an earlier attempt: the number of those attempts' calls to the actor, from that one on. */
   readonly callsFromHere?: number
@@ -198,8 +215,13 @@ const isLaterOutcome = (one: Outcome): boolean =>
       one._tag === "Groups" || one._tag === "Rechecks" || one._tag === "Expired"
 const plainOutcome = layoutsOf<Outcome>(
   // as for `body`
-  { 1: lazy(Outcome) as never, 2: lazy(LaterOutcome) as never, 4: lazy(Transacted) as never },
-  (one) => one._tag === "Transacted" ? 4 : isLaterOutcome(one) ? 2 : 1
+  {
+    1: lazy(Outcome) as never,
+    2: lazy(LaterOutcome) as never,
+    4: lazy(Transacted) as never,
+    6: lazy(GroundedOutcome) as never
+  },
+  (one) => one.ground !== undefined ? 6 : one._tag === "Transacted" ? 4 : isLaterOutcome(one) ? 2 : 1
 )
 
 /** Layout 3 comes before another layout, and says that the call has left its automatic key unused. */

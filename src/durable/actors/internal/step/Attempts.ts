@@ -9,7 +9,7 @@ import { lifted } from "../../../../actor/internal/generators.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { refusePromise } from "../../../../core/internal/promises.js"
 import { type Annotate, annotating, type Gate, surrounded } from "../../../../fibers/Surroundings.js"
-import { invariant, textOf } from "../errors.js"
+import { invariant, textOf, ViewWrites } from "../errors.js"
 import { Continuations } from "../partition/Continuations.js"
 import { done } from "../partition/Epoch.js"
 import { numberAt } from "../rows/eventNumbers.js"
@@ -199,7 +199,7 @@ export class Attempts {
     }
     if (isReply && call?.body.isView === true) {
       if (draft.hasEffects || !state.equals(returned.next)) {
-        throw new TypeError(`${tag} is a view, so its handler may only read`)
+        throw new ViewWrites(`${tag} is a view, so its handler may only read`)
       }
       const value = type.write("success", tag, returned.value)
       draft.change = state.fixed(row.state)

@@ -4,7 +4,7 @@ import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type { Step } from "../../../../cluster/contract/actors/data.js"
 import { briefOf } from "../errors.js"
-import type { Refusal } from "../rows/records.js"
+import type { Ground, Refusal } from "../rows/records.js"
 import type { Input } from "./Input.js"
 
 /** The node cannot take the step now, and the handler is not at fault. The message can come again. */
@@ -12,6 +12,7 @@ export interface Refused {
   readonly _tag: "Refused"
   readonly reason: Refusal
   readonly detail: string
+  readonly ground?: Ground | undefined
   /** With `Full`: the room that the step needs in the store. */
   readonly bytes?: number
   /** With `OutboxFull`: true if the actor has reached its own limit, or the messages to itself are in the way. */

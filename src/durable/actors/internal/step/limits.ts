@@ -23,8 +23,6 @@ export interface Fit {
 /** After this time at a full outbox, a step that passes one send on is let through. */
 const stuckMillis = 5_000
 
-export const exceedsOneCommit = "the parts of its transaction do not fit into one commit"
-
 export const checkLimits = (
   memory: Memory,
   outbox: Outbox,
@@ -34,7 +32,8 @@ export const checkLimits = (
   const { actor: { epoch: { env: { capacity, settings } } }, charges, foreign, rows, sends } = draft
   const bytes = sizeOf(rows, sends, outcome) + (foreign?.bytes ?? 0)
   if (foreign !== undefined && bytes > settings.maxStepBytes) {
-    return { _tag: "Refused", reason: "TooLarge", detail: exceedsOneCommit }
+    const detail = "the parts of its transaction do not fit into one commit"
+    return { _tag: "Refused", reason: "TooLarge", detail, ground: "ExceedsCommit" }
   }
   const writes = bytes <= settings.maxStepBytes ? rows : withShorterJson(draft, outcome)
   if (writes instanceof RangeError) return crashed(writes)

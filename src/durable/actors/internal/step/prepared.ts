@@ -51,7 +51,7 @@ const stepOf = (draft: Draft, { writes }: Fit): PreparedStep => ({
   intents: draft.parts.reduce((all, part) => ({ ...all, ...part?.intents?.() }), noIntents)
 })
 
-export const migrateFirst = ". It includes the actor's migration, so run DurableActors.migrate first"
+const migrateFirst = ". It includes the actor's migration, so run DurableActors.migrate first"
 
 /** Applying a step adds a few rows, such as the deletions of the jobs that it cancels. It must never be too large for that. */
 const oversizeOf = (draft: Draft, { rows, sends }: PreparedStep): Refused | undefined => {
@@ -60,9 +60,9 @@ const oversizeOf = (draft: Draft, { rows, sends }: PreparedStep): Refused | unde
     Math.floor(draft.actor.epoch.env.settings.maxStepBytes / 4)
   ]
   if (bytes <= most) return undefined
-  const advice = draft.bytesWithState > 0 ? migrateFirst : ""
+  const [advice, ground] = draft.bytesWithState > 0 ? [migrateFirst, "NeedsMigration" as const] : ["", undefined]
   const detail = `the step has ${bytes} bytes, and the maximum in a transaction is ${most} (maxStepBytes / 4)${advice}`
-  return { _tag: "Refused", reason: "TooLarge", detail }
+  return { _tag: "Refused", reason: "TooLarge", detail, ground }
 }
 
 /** Takes the place of the stage `apply` for a draft that has a `deferral`. */

@@ -68,8 +68,12 @@ export interface Snapshot extends Pick<ActorStoreService, "scan"> {
   readonly view: View<Uint8Array>
 }
 
-/** The detail of a call that has reached another server than the one given to `bindTo`. */
-export const serverChanged = "PostgreSQL: the server has restarted or has a new timeline, so this node checks it first"
+/** A call has reached another server than the one given to `bindTo`. */
+export class ServerChanged extends ActorStoreError {
+  constructor() {
+    super({ detail: "PostgreSQL: the server has restarted or has a new timeline, so this node checks it first" })
+  }
+}
 
 /**
  * - `latest`: it has all that was confirmed before it began.

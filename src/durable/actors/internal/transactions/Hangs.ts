@@ -6,13 +6,11 @@ import { Buffer } from "node:buffer"
 import { inOrder } from "../../../../protocols/transactions/Coordinator.js"
 import * as records from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
+import { groundOfAbort } from "../rows/storedSentences.js"
 import type { Client, Part, Result } from "../rows/transactions.js"
 
 /** Beyond this number the oldest name is forgotten. */
 const maxNames = 1_024
-
-/** The outcome of a part has no field for this. All releases word it in the same way. */
-const timedOut = /\((step|transaction)Timeout\)/
 
 /** Returns a name of the actor, and one of its message. A handler may hang for one message only, while others pass their trials. */
 const namesOf = (client: Client, position: number): ReadonlyArray<string> => {
@@ -30,8 +28,7 @@ export class Hangs {
   /** Call it with the result of each attempt. */
   note(client: Client, result: Result): void {
     if (result._tag === "Committed") return
-    const outcome = records.outcome.decode(result.reason.outcome)
-    if (outcome._tag !== "Crashed" || !timedOut.test(outcome.detail)) return
+    if (groundOfAbort(records.outcome.decode(result.reason.outcome)) !== "TimedOut") return
     for (const name of namesOf(client, result.position)) {
       if (this.names.add(name).size > maxNames) this.names.delete(this.names.values().next().value!)
     }

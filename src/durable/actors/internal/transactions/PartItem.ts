@@ -2,7 +2,7 @@
  * A part of a transaction in the mailbox of its actor. To the core and the other features it is an ask with a deadline. It is never
  * tried again: whatever would make an ask fail aborts its transaction, because other actors are locked while it waits.
  */
-import type * as Cause from "effect/Cause"
+import * as Cause from "effect/Cause"
 import { hangOf } from "../activation/admission.js"
 import { Item } from "../activation/Item.js"
 import type { Actor, WaitingCall } from "../activation/types.js"
@@ -16,7 +16,8 @@ import { nameOf } from "../runtime/Waits.js"
 import type { Draft, PartOwner, StepPart } from "../step/Draft.js"
 import type { Input } from "../step/Input.js"
 import type { Refused } from "../step/Result.js"
-import { disagreement, isMisplaced } from "./hot.js"
+import { TimedOut } from "../step/timeouts.js"
+import { isMisplaced } from "./hot.js"
 
 export abstract class PartItem extends Item implements WaitingCall {
   readonly source = "ask"
@@ -61,6 +62,10 @@ export abstract class PartItem extends Item implements WaitingCall {
 
   offer(host: Host): void {
     const { epoch, part } = this
+    if (epoch.status === "serving" && isMisplaced(epoch.env, part)) {
+      const detail = "the host of a part keeps changing its opinion on `hot`, which must depend on the id only"
+      return this.onDeclined("Overloaded", detail, "Misplaced")
+    }
     const obstacle = epoch.status === "serving" ? this.obstacleAt(host) : undefined
     if (obstacle === undefined) host.offer(epoch, part.type, part.id, this)
     else this.onDeclined("Overloaded", obstacle)
@@ -69,7 +74,6 @@ export abstract class PartItem extends Item implements WaitingCall {
   /** Returns why it must not even wait. The mailbox decides on all other parts, as it does on calls. */
   private obstacleAt(host: Host): string | undefined {
     const { epoch, part } = this
-    if (isMisplaced(epoch.env, part)) return disagreement
     const waitMillis = this.deadline - this.arrivedAt
     if (waitMillis <= 0) {
       return `the timeout of the transaction has passed before it reached ${nameOf(part.type, part.id)}`
@@ -99,12 +103,13 @@ export abstract class PartItem extends Item implements WaitingCall {
 
   override onCrash(actor: Actor, cause: Cause.Cause<unknown>): void {
     actor.finish(this)
-    this.endWith({ _tag: "Crashed", detail: `${this.message.tag} for ${actor.name} crashed: ${textOf(cause)}` })
+    const ground = Cause.squash(cause) instanceof TimedOut && !this.isInterrupted ? "TimedOut" : "Other"
+    this.endWith({ _tag: "Crashed", detail: `${this.message.tag} for ${actor.name} crashed: ${textOf(cause)}`, ground })
   }
 
   /** After `Unknown` a caller would wait for a host of another release. An attempt cannot, because it has locks. */
-  onDeclined(reason: records.Refusal, detail: string): void {
-    this.endWith({ _tag: "Refused", reason, detail } as records.Outcome) // it is one of two
+  onDeclined(reason: records.Refusal, detail: string, ground: records.Ground = "Other"): void {
+    this.endWith({ _tag: "Refused", reason, detail, ground } as records.Outcome) // it is one of two
   }
 
   private endWith(outcome: records.Outcome): void {

@@ -11,16 +11,15 @@ import * as Durations from "../../../../time/Durations.js"
 import { briefOf } from "../errors.js"
 import type { Trouble } from "../Feature.js"
 import { removal, sizeOf } from "../partition/Epoch.js"
-import { quarantined } from "../quarantine/Suspects.js"
 import { originOfResult } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
+import { groundOfAbort } from "../rows/storedSentences.js"
 import { type ClientOf, notePrefixes, type Result } from "../rows/transactions.js"
 import { nameOf } from "../runtime/Waits.js"
 import type { Settings } from "../settings.js"
 import { earlierSteps } from "../step/gate.js"
 import { type Outbox, transactionAccounts } from "../step/Outbox.js"
-import { migrateFirst } from "../step/prepared.js"
 import { attemptOf, nobody, obstacleTo } from "./attempts.js"
 import { corrected } from "./hot.js"
 import { chargeOfAttempt, type Ledger, type Values } from "./Ledger.js"
@@ -47,10 +46,11 @@ const stuckMillis = 10_000
 const delayAfter = (failures: number): number => Math.min(maxDelayMillis, 100 * 2 ** failures)
 
 /** A send would outlast these refusals. So until a transaction has the returned age, they use none of its attempts. */
-const patienceOf = ({ detail, reason }: Refusal, { deadLetterUnknownAfter }: Settings): number => {
+const patienceOf = (refusal: Refusal, { deadLetterUnknownAfter }: Settings): number => {
+  const { reason } = refusal
   if (reason === "Unknown") return deadLetterUnknownAfter
-  const isPassing = ["Full", "OutboxFull", "Overloaded", "Paused"].includes(reason) || detail.endsWith(migrateFirst)
-  return isPassing ? dayMillis : 0
+  const isPassing = ["Full", "OutboxFull", "Overloaded", "Paused"].includes(reason)
+  return isPassing || groundOfAbort(refusal) === "NeedsMigration" ? dayMillis : 0
 }
 
 const committed: Result = { _tag: "Committed", answers: [], hasWrites: true }
@@ -185,7 +185,7 @@ export class Starts {
     const failures = earlier + Number(!isWaiting)
     // the quarantine lets a part run again after some minutes, and it would then end another host
     const isHopeless = reason?._tag === "Refused" &&
-      (reason.reason === "TooLarge" || reason.detail.endsWith(quarantined))
+      (reason.reason === "TooLarge" || groundOfAbort(reason) === "Quarantined")
     const isRetried = isWaiting || (lastError !== undefined && !isHopeless && failures < settings.maxJobAttempts)
     const onCommitted = (): void => {
       onDurable?.()

@@ -224,7 +224,7 @@ export class Transactions implements Feature {
       const age = Math.max(0, time.now() - since)
       const isSlow = age < 2 * settings.transactionTimeout
       if (age >= stuckMillis) {
-        yield { type, id, reason: describeLock(lock), since: tasks.now() - age, isSlow, isRunning: true }
+        yield { type, id, reason: describeLock(lock), since: tasks.now() - age, isSlow, isRunning: true, isLock: true }
       }
     }
     if (records.size > 0) yield* this.starts.of(epoch).troubles()

@@ -4,9 +4,8 @@
  */
 import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
+import { groundOfAbort } from "../rows/storedSentences.js"
 import type { Part, Result } from "../rows/transactions.js"
-
-export const disagreement = "the host of a part keeps changing its opinion on `hot`, which must depend on the id only"
 
 export const isMisplaced = ({ types }: Environment, { id, isHot, type }: Part): boolean => {
   const declared = types.get(type)?.type.declared
@@ -20,7 +19,6 @@ export const isMisplaced = ({ types }: Environment, { id, isHot, type }: Part): 
 /** Returns the parts for another attempt, if an owner has refused the place of one. */
 export const corrected = (parts: ReadonlyArray<Part>, result: Result): ReadonlyArray<Part> | undefined => {
   if (result._tag === "Committed") return undefined
-  const outcome = records.outcome.decode(result.reason.outcome)
-  if (outcome._tag !== "Refused" || outcome.detail !== disagreement) return undefined
+  if (groundOfAbort(records.outcome.decode(result.reason.outcome)) !== "Misplaced") return undefined
   return parts.map((part) => part.position === result.position ? { ...part, isHot: !part.isHot } : part)
 }

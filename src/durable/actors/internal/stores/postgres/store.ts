@@ -48,7 +48,7 @@ import { identityIn } from "../lineage.js"
 import { readsInPortions } from "../portions.js"
 import { bounded } from "../snapshots.js"
 import type { ActorStoreService, Page, Range } from "../types.js"
-import { ActorStoreError, afterAllKeys, serverChanged } from "../types.js"
+import { ActorStoreError, afterAllKeys, ServerChanged } from "../types.js"
 import { creationIn, findCreation, findUnmarked, markersOf, MarkerWatch, unmarkedIn } from "./markers.js"
 import { indexPlansOnly, tablesVersion } from "./routines.js"
 import { repeatableRead } from "./transaction.js"
@@ -66,7 +66,7 @@ const remedies: { readonly [code: string]: string } = {
 }
 
 export const failure = (error: SqlError): ActorStoreError => {
-  if (reasonOf(error).includes(otherServer)) return new ActorStoreError({ detail: serverChanged })
+  if (reasonOf(error).includes(otherServer)) return new ServerChanged()
   const remedy = remedies[codeOf(error) ?? ""]
   const detail = remedy === undefined
     ? refusalOf(error, "PostgresActorStore")?.detail ?? detailOf(error)

@@ -4,7 +4,7 @@ import type { Host } from "../../Feature.js"
 import { outOfTurn } from "../../partition/Declines.js"
 import { callIdOf, type Delivery, type Epoch, type Row, sizeOf } from "../../partition/Epoch.js"
 import type { PerEpoch } from "../../partition/PerEpoch.js"
-import type { Refusal } from "../../rows/records.js"
+import type { Ground, Refusal } from "../../rows/records.js"
 import { type Reason, reserveKey } from "../../rows/transactions.js"
 import { fullDetail } from "../../runtime/Capacity.js"
 import type { Deferral, Draft, PartOwner, StepPart } from "../../step/Draft.js"
@@ -51,9 +51,9 @@ export class ChainItem extends PartItem {
     return { name: callIdOf(this.delivery.call) }
   }
 
-  override onDeclined(reason: Refusal, detail: string): void {
+  override onDeclined(reason: Refusal, detail: string, ground?: Ground): void {
     if (!this.epoch.isNext(this.delivery)) return this.epoch.decline(this.delivery, "Overloaded", outOfTurn)
-    super.onDeclined(reason, detail)
+    super.onDeclined(reason, detail, ground)
   }
 
   protected abort(reason: Reason): void {

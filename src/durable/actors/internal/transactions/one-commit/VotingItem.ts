@@ -7,7 +7,6 @@ import { type Epoch, sizeOf } from "../../partition/Epoch.js"
 import * as records from "../../rows/records.js"
 import type { Reason } from "../../rows/transactions.js"
 import type { Draft, PartOwner, StepPart } from "../../step/Draft.js"
-import { exceedsOneCommit } from "../../step/limits.js"
 import type { Identity } from "../../step/Origin.js"
 import type { Refused } from "../../step/Result.js"
 import { PartItem } from "../PartItem.js"
@@ -67,10 +66,10 @@ export class VotingItem extends PartItem {
     this.reply({ _tag: "Moved", fence: { partition, epoch } })
   }
 
-  override onDeclined(reason: records.Refusal, detail: string): void {
+  override onDeclined(reason: records.Refusal, detail: string, ground?: records.Ground): void {
     if (this.epoch.status !== "serving") this.onMoved()
-    else if (detail === exceedsOneCommit) this.reply({ _tag: "Unfit" })
-    else super.onDeclined(reason, detail)
+    else if (ground === "ExceedsCommit") this.reply({ _tag: "Unfit" })
+    else super.onDeclined(reason, detail, ground)
   }
 
   protected abort(reason: Reason): void {
