@@ -7,6 +7,7 @@ import * as NodeId from "../../core/NodeId.js"
 import { reading, type Row, text } from "../../postgres/columns.js"
 import { identifier, printable } from "../../postgres/sql.js"
 import { nameOf } from "../../services/consensus/internal/shared-log/name.js"
+import { OtherApplication } from "../../services/consensus/internal/shared-log/OtherApplication.js"
 import { failure } from "../../services/consensus/internal/shared-log/postgres/errors.js"
 import { logsOf } from "../../services/consensus/internal/shared-log/postgres/service.js"
 import { addressesName, LogGuard } from "../../services/consensus/internal/timelines/LogGuard.js"
@@ -78,10 +79,10 @@ export const sharedLogOf = (
       Layer.provide(Layer.succeed(SharedLog, guard.guarding(service)))
     )
     const plain = onOwnServices(
-      yield* Effect.mapError(built(Consensus, layer), (error) => {
-        const owner = /belongs to the application (".*"), and this is/.exec(error.message)?.[1]
-        return owner === undefined ? error : refusal(ofOtherCluster(String(JSON.parse(owner))))
-      })
+      yield* Effect.mapError(
+        built(Consensus, layer),
+        (error) => error instanceof OtherApplication ? refusal(ofOtherCluster(error.owner)) : error
+      )
     )
     const backupNote = yield* Effect.provide(backupNoteIn(schema), client)
     const jumpedAt = Math.max(copiedAt, (yield* Effect.provide(timeOfCopy(schema), client)) ?? 0)

@@ -57,6 +57,7 @@ import { Lookahead } from "./internal/shared-log/Lookahead.js"
 import { keepName, nameOf } from "./internal/shared-log/name.js"
 import { logNetwork } from "./internal/shared-log/network.js"
 import type { Greeting } from "./internal/shared-log/notes.js"
+import { OtherApplication } from "./internal/shared-log/OtherApplication.js"
 import { refusalOfOtherProtocol } from "./internal/shared-log/otherProtocols.js"
 import { findRunning } from "./internal/shared-log/peers.js"
 import { programName } from "./internal/shared-log/programs.js"
@@ -452,14 +453,7 @@ const checkOwner = (
       )
     }
     if (found === application) return
-    const own = application === undefined
-      ? "the option `application` is missing"
-      : `this is ${JSON.stringify(application)}`
-    return yield* new LogRefused({
-      engine,
-      reason: "NameTaken",
-      detail: `the cluster ${JSON.stringify(cluster)} belongs to the application ${JSON.stringify(found)}, and ${own}`
-    })
+    return yield* new OtherApplication(engine, cluster, found, application)
   }).pipe(
     Effect.scoped,
     (check) => persistently(check, timeout),
