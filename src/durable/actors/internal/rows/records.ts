@@ -152,16 +152,19 @@ const ReminderRow = Struct({
   /** Its times before it was pulled back. They hold again if it was the earlier clock that was right. */
   pulledFrom: optional(Struct({ due: Num, scheduledAt: Num })),
   /** The key of the one dead letter of a repeated reminder, and how many of its times have failed or were missed. */
-  failures: optional(Struct({ key: Text, count: Num })),
+  failures: optional(Struct({ key: Text, count: Num }))
+})
+const LaterReminderRow = Struct({
+  ...ReminderRow.fields,
   skipsMissed: optional(Flag),
   /** Set if it does not fire, but reports its times up to this one as missed. */
   missedUntil: optional(Num)
 })
-export type ReminderRow = typeof ReminderRow.Type
-export const reminderRow: Layout<ReminderRow> = twoLayouts(
-  Struct(reminder),
-  ReminderRow,
-  hasAny("trace", "scheduledAt", "failures", "skipsMissed", "missedUntil")
+export type ReminderRow = typeof LaterReminderRow.Type
+const [isSecond, isThird] = [hasAny("trace", "scheduledAt", "failures"), hasAny("skipsMissed", "missedUntil")]
+export const reminderRow = layoutsOf<ReminderRow>(
+  { 1: lazy(Struct(reminder)), 2: lazy(ReminderRow), 3: lazy(LaterReminderRow) },
+  (row) => isThird(row) ? 3 : isSecond(row) ? 2 : 1
 )
 
 const job = { ...actor, key: Text, job: Value }
