@@ -16,7 +16,7 @@ import { isTaskType } from "../schemas/taskNames.js"
 import type { Outbox } from "../step/Outbox.js"
 import { expiryDetail } from "../step/UsedKeys.js"
 import { Attempt, noteFailure, type Outcome } from "./Attempt.js"
-import { isHopeless, nextDelay, Parked, Unreadable, withFailure } from "./attempts.js"
+import { isHopeless, nextDelay, NoMessage, Parked, Unreadable, withFailure } from "./attempts.js"
 import { formerCalls } from "./callKeys.js"
 import { Endings } from "./Endings.js"
 import { fetchFormats } from "./formats.js"
@@ -237,7 +237,7 @@ export class JobRunner extends JobTable implements Runnable {
       return this.awaitRelease(job, holdsOf(this.env)?.add(kindOf(job), job.row.key, error) ?? error.message)
     }
     noteFailure(job, cause)
-    if (isHopeless(cause)) return this.endings.giveUp(job, textOf(cause))
+    if (isHopeless(cause)) return this.endings.giveUp(job, textOf(cause), error instanceof NoMessage)
     whileWaiting(
       job,
       nextDelay(job, withFailure(job), cause),

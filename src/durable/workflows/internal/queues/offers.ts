@@ -126,7 +126,7 @@ export const offer = (node: Node, options: OfferOptions): Effect.Effect<void, Er
       ? send(node, options, id, null)
       : name.startsWith(queuePrefix)
       ? sendFromBody(node, options)
-      : scene.within === undefined
+      : scene.within === undefined && !scene.run.isEnding
       ? Effect.die(new Error(`each replay would offer to the queue ${name} again. Make the offer in an Activity`))
       : persistently(send(node, options, id, null), { report: scene.run.setup.place.report })
     return Effect.flatMap(

@@ -7,15 +7,16 @@ import type { Attachment, Ground } from "../../../actors/internal/attachments.js
 import { call, targetOf } from "../../../actors/internal/calls/calls.js"
 import { eachAttempt } from "../../../actors/internal/calls/options.js"
 import type { Node } from "../../../actors/internal/node.js"
+import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { sceneOf } from "../run/Run.js"
 import type { RateLimitStore } from "../stores.js"
 import { CoolDown, FixedWindow, Now, RateLimit, TokenBucket } from "./RateLimit.js"
-import { servicesOf } from "./services.js"
+import { CurrentTurn, servicesOf } from "./services.js"
 
 const nowAt = ({ mode }: Ground, { env }: Node): number => mode.readTime(() => env.time.now()) ?? 0
 
-/** The number of calls that each running activity has made. */
-const counts = new WeakMap<object, number>()
+/** The number of calls that each running activity has made in each of its turns. */
+const counts = new WeakMap<object, Map<string, number>>()
 
 const storeOn = (ground: Ground): RateLimitStore => {
   /** An activity that begins again gets its first answer, and so keeps its turn. `age` is the time since that answer. */
@@ -23,17 +24,19 @@ const storeOn = (ground: Ground): RateLimitStore => {
     Effect.flatMap(ground.node, (node) =>
       withFiber((fiber) => {
         const scene = sceneOf(fiber)
-        const message = messageOf(scene?.within?.key ?? "")
+        const turn = Context.get(fiber.context, CurrentTurn)
+        const message = messageOf(`${scene?.within?.key ?? ""}${turn?.round ? ` turn ${turn.round}` : ""}`)
         const target = targetOf(node, RateLimit, `${message._tag}/${key}`)
-        const within = scene?.within
         // each call of an activity takes further tokens, and so does each attempt of any other work
-        if (within !== undefined) counts.set(within, (counts.get(within) ?? 0) + 1)
-        const options = within === undefined ? eachAttempt : { once: `${within.attempt}/${counts.get(within)}` }
+        const calls = scene?.within && counts.getOrInsertComputed(scene.within, () => new Map())
+        calls?.set(message.attempt, (calls.get(message.attempt) ?? 0) + 1)
+        const options = calls ? { once: hashed(`${message.attempt}/${calls.get(message.attempt)}`) } : eachAttempt
         const answer = call(target, message, "ask", options) as Effect.Effect<Success<CoolDown>, Error> // its Schema has decoded it
         const isRepeated = scene?.within?.isRepeated === true
         return Effect.map(answer, ({ at, millis, tokens }) => {
           const age = isRepeated && at !== undefined ? Math.max(0, nowAt(ground, node) - at) : 0
-          return { tokens, millis, age }
+          if (turn !== undefined) Object.assign(turn, { at, age })
+          return { tokens, millis, age: turn === undefined ? age : 0 }
         })
       }))
   return {
