@@ -19,7 +19,6 @@ const key = Activity.idempotencyKey("pay")
 
 /** Each body is restored during this sleep, and makes its mistake afterwards. */
 const rest = sleep("rest", "2 minutes")
-const failsOnce = Effect.flatMap(Activity.CurrentAttempt, (n) => n === 1 ? Effect.fail("no") : Effect.void)
 
 const guards = {
   "a compensation inside an activity": {
@@ -29,13 +28,6 @@ const guards = {
   "a shared key": {
     cause: /"ann" and "bob" both derive/,
     flow: ({ step }) => Effect.all([step("ann", key), rest, step("bob", key)])
-  },
-  "the key of an undone step": {
-    cause: /"refund" has run after the failure/,
-    flow: ({ step }) => {
-      const ship = Effect.tapError(step("ship", failsOnce), () => Effect.andThen(step("refund"), rest))
-      return Activity.retry(Effect.andThen(step("charge", key), ship), { times: 1 })
-    }
   }
 }
 

@@ -110,18 +110,39 @@ describe("an idempotency key", () => {
     expect((yield* settled(a)).detail).toContain(`rounds of the activity "all" derive`)
   }, { crashes: true })
 
+  const failsAfterTwo = (charge, refund) => {
+    const one = Effect.suspend(() => Job.withCompensation(charge, (own) => Effect.ignore(refund(own))))
+    return Job.toLayer(() => Effect.andThen(Effect.all([one, one, rest]), Effect.fail("no")))
+  }
+
+  story("is refused to the code of a second refund", function*({ host, step }) {
+    const a = yield* host("a", failsAfterTwo(step("charge"), () => Effect.andThen(key, step("refund"))))
+    expect((yield* settled(a)).detail).toContain(`derive the idempotency key "pay"`)
+  }, { crashes: true })
+
   const refunds = {
-    "each refund of a loop": [(step) => step("charge"), (step) => Effect.andThen(key, step("refund"))],
-    "the refund of its charge": [(step) => step("charge", key), (step) => step("refund", key)],
-    "the code of a compensation": [(step) => step("charge", key), (step) => Effect.andThen(key, step("refund"))]
+    "the activity": (step, check) => step("refund", check),
+    "the code": (step, check) => Effect.andThen(check, step("refund"))
   }
-  for (const [name, [charge, refund]] of Object.entries(refunds)) {
-    story(`is refused to ${name}`, function*({ host, step }) {
-      const one = Effect.suspend(() => Job.withCompensation(charge(step), () => Effect.ignore(refund(step))))
-      const a = yield* host("a", Job.toLayer(() => Effect.andThen(Effect.all([one, one]), Effect.fail("no"))))
-      expect((yield* settled(a)).detail).toContain(`derive the idempotency key "pay"`)
-    }, { crashes: true })
+  for (const [name, refund] of Object.entries(refunds)) {
+    story(`of each charge is given to ${name} of its compensation`, function*({ host, step }) {
+      const pairs = []
+      const check = (own) => Effect.map(key, (derived) => void pairs.push([own, derived]))
+      const a = yield* host("a", failsAfterTwo(step("charge", key), (own) => refund(step, check(own))))
+      expect(yield* a.run(finish())).toBe("failed: no")
+      const [[second], [first]] = pairs
+      expect([pairs, first === second]).toEqual([[[second, second], [first, first]], false])
+    })
   }
+
+  story("of a part of a step is given to its compensation", function*({ host, step }) {
+    const keys = []
+    const noted = Effect.map(key, (one) => void keys.push(one))
+    const both = Effect.andThen(step("charge", noted), step("mail"))
+    const whole = Job.withCompensation(both, () => Effect.ignore(step("refund", noted)))
+    const a = yield* host("a", Job.toLayer(() => Effect.andThen(whole, Effect.fail("no"))))
+    expect([yield* a.run(finish()), keys]).toEqual(["failed: no", [keys[0], keys[0]]])
+  })
 
   /** Charges, and ships at the second attempt. `rest` gets the shipment. */
   const saga = ({ log, step }, rest, retry = Activity.retry({ times: 1 }), charge: Effect.Effect<unknown> = key) => {
@@ -135,13 +156,14 @@ describe("an idempotency key", () => {
 
   const retries = { "Activity.retry": Activity.retry({ times: 1 }), "Effect.retry": Effect.retry(Schedule.recurs(1)) }
   for (const [name, retry] of Object.entries(retries)) {
-    story(`is refused to ${name} after an error handler has run an activity`, function*(office) {
-      const a = yield* office.host("a", saga(office, refunding(office), retry))
-      const { detail, status } = yield* settled(a)
-      expect([status, office.log]).toEqual(["blocked", ["charge", "ship", "refund", "charge"]])
-      expect(detail).toMatch(/"charge" .* key "pay".* "refund" .*includeAttempt/)
-      expect(yield* a.run(Effect.andThen(force, finish()))).toBe("ship")
-    }, { crashes: true })
+    story(`is kept by ${name} after an error handler has run an activity`, function*(office) {
+      const keys = []
+      const a = yield* office.host(
+        "a",
+        saga(office, refunding(office), retry, Effect.map(key, (one) => keys.push(one)))
+      )
+      expect([yield* a.run(finish()), keys]).toEqual(["ship", [keys[0], keys[0]]])
+    })
   }
 
   story("is new with includeAttempt, also if that attempt runs twice", function*(office) {
@@ -153,20 +175,6 @@ describe("an idempotency key", () => {
     const a = yield* office.host("a", saga(office, refunding(office), undefined, charge))
     expect([(yield* settled(a)).status, keys.length, new Set(keys).size]).toEqual(["succeeded", 3, 2])
   }, { crashes: true })
-
-  story("is kept by a retry whose round has only handled an earlier failure", function*(office) {
-    const quote = Effect.catch(office.step("quote", Effect.fail("no")), () => office.step("guess"))
-    const a = yield* office.host("a", saga(office, (ship) => Effect.andThen(quote, ship)))
-    expect((yield* settled(a)).status).toBe("succeeded")
-  })
-
-  story("is kept by a retry while another branch works", function*(office) {
-    const beside = Effect.forEach(["x", "y", "z"], (name) => office.step(name, Effect.sleep(300)))
-    const retry = (round) =>
-      Effect.zipWith(Effect.retry(round, Schedule.spaced(2_000)), beside, (own) => own, { concurrent: true })
-    const a = yield* office.host("a", saga(office, (ship) => ship, retry))
-    expect((yield* settled(a)).status).toBe("succeeded")
-  })
 
   story("is shared with the retries of the body, of an activity and inside it", function*({ host, step }) {
     const keys = []

@@ -1,13 +1,11 @@
 /** The calls of an activity take effect once, whoever repeats it. */
 import { Clock, Effect, Schedule } from "effect"
 import { Activity } from "effect/workflow"
-import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, notes, puppet } from "../actors/stage.js"
 import { body, capturing, declare, finish, interrupt, Job, start, statusAfter, story, wait } from "./office.js"
 
 const Child = declare("Child")
-const force = Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true }))
 
 story("a call takes effect once if Effect repeats its activity", function*({ host, step }) {
   const Wallet = puppet("Wallet")
@@ -51,9 +49,7 @@ story(
 
 for (const isNamedByAttempt of [false, true]) {
   story(
-    `a retry around several activities repeats a call ${
-      isNamedByAttempt ? "under a new name" : "only with force if a later activity has changed the same actor"
-    }`,
+    `a retry around several activities ${isNamedByAttempt ? "repeats a call under a new name" : "repeats no call"}`,
     function*({ host, log, step }) {
       const Wallet = puppet("Wallet")
       const note = (text) => Effect.orDie(call(Wallet, "w", `note ${text}`))
@@ -70,11 +66,8 @@ for (const isNamedByAttempt of [false, true]) {
         }),
         { actors: [Wallet] }
       )
-      yield* a.run(start())
-      expect([yield* statusAfter(a, 1_000), yield* a.run(notes(Wallet, "w"))])
-        .toEqual(isNamedByAttempt ? ["succeeded", ["debit", "refund", "debit"]] : ["blocked", ["debit", "refund"]])
-      yield* a.run(force)
-      expect(yield* a.run(finish())).toBe("send")
+      expect([yield* a.run(finish()), yield* a.run(notes(Wallet, "w"))])
+        .toEqual(["send", isNamedByAttempt ? ["debit", "refund", "debit"] : ["debit", "refund"]])
     }
   )
 }

@@ -52,8 +52,8 @@ story("an inner retry does not take the use before its loop for its own", functi
   const pay = step("pay", note("pay"))
   const inner = Effect.retry(Effect.andThen(check, pay), { times: 1 })
   const a = yield* serve(host, Effect.retry(Effect.andThen(pay, inner), { times: 1 }))
-  expect(yield* outcomeAfter(a, 5_000)).toEqual(["blocked", ["pay"]])
-}, { crashes: true })
+  expect(yield* outcomeAfter(a, 5_000)).toEqual(["succeeded", ["pay", "pay"]])
+})
 
 for (const isOneObject of [false, true]) {
   story(`the round after an ignored failure is a new use, of one object: ${isOneObject}`, function*({ host, step }) {

@@ -111,27 +111,59 @@ story("Activity.retry does not take the use of an earlier round for its own", fu
   expect([yield* a.run(finish()), paid()]).toEqual(["done", ["ann", "ann"]])
 })
 
-const doubts = {
-  "a loop that ignores a failure": (pay) => Effect.forEach(people, (one) => Effect.ignore(pay(one))),
-  "a repeat that gets a failure as a value": (pay) =>
-    Effect.andThen(pay("ann"), Effect.repeat(Effect.exit(pay("bob")), { times: 1 })),
-  "a retry around a loop": (pay) => Effect.retry(Effect.forEach(people, pay), { times: 1 })
+const asValue = { "an exit": Effect.exit, "its error": Effect.catch(Effect.succeed) }
+const everyone = (pay) => Effect.forEach(people, pay)
+const loops = {
+  "a loop that ignores a failure": (pay) => everyone((one) => Effect.ignore(pay(one))),
+  ...Object.fromEntries(
+    Object.entries(asValue).map(([name, handle]) => [`a repeat that gets ${name} as a value`, (pay) => {
+      const left = [...people]
+      return Effect.repeat(Effect.suspend(() => handle(pay(left.shift()))), { times: 2 })
+    }])
+  ),
+  "a retry around a loop": (pay) => patiently(everyone(pay)),
+  "Activity.retry around a loop": (pay) =>
+    Activity.retry(everyone(pay), { name: "all", schedule: Schedule.spaced("2 minutes") }),
+  "a retry around a loop of races": (pay) => patiently(everyone((one) => race("r", [pay(one)]))),
+  "a retry around a loop of retries": (pay) =>
+    patiently(everyone((one) => Effect.retry(Effect.andThen(pay(one), Effect.void), { times: 0 }))),
+  "a retry around a repeat": (pay) =>
+    patiently(Effect.suspend(() => {
+      const left = [...people]
+      return Effect.repeat(Effect.suspend(() => pay(left.shift())), { times: 2 })
+    })),
+  "a retry around a loop inside an activity": (pay, step) => step("all", Effect.retry(everyone(pay), { times: 2 })),
+  "a retry whose Schedule has a retry": (pay) =>
+    Effect.retry(everyone(pay), { while: () => Effect.retry(Effect.succeed(true), { times: 1 }) })
 }
 
-for (const [name, doubt] of Object.entries(doubts)) {
-  story(`${name} gets no keys by a guess`, function*({ host, step }) {
-    const { paid, pay } = bankOf(step, ["bob"])
-    const a = yield* host(
-      "a",
-      body(function*() {
-        return String(yield* doubt(pay))
-      })
-    )
-    const state = yield* a.run(Effect.andThen(start(), Effect.delay(stateOf(), 5_000)))
-    expect([state, paid()])
-      .toMatchObject([{ status: "blocked", detail: expect.stringMatching(/needs idempotency keys/) }, ["ann", "bob"]])
-  }, { crashes: true })
+for (const [name, loop] of Object.entries(loops)) {
+  story(`${name} pays each person once`, function*({ host, step }) {
+    const { paid, pay } = bankOf(step, ["bob", "eve"])
+    const a = yield* host("a", Job.toLayer(() => Effect.as(Effect.andThen(loop(pay, step), rest), "done")))
+    expect([yield* a.run(finish()), paid()]).toEqual(["done", people])
+  })
 }
+
+story("one Activity gets a new key in each month, also after a declined one", function*({ host, step }) {
+  const keys = new Set()
+  const charge = step(
+    "charge",
+    Effect.flatMap(
+      Activity.idempotencyKey("charge"),
+      (key) => keys.add(key).size === 2 ? Effect.fail("no") : Effect.void
+    )
+  )
+  const month = Effect.andThen(Effect.catch(charge, () => step("reminder")), rest)
+  const a = yield* host("a", Job.toLayer(() => Effect.as(Effect.replicateEffect(month, 4), "done")))
+  expect([yield* a.run(finish()), keys.size]).toEqual(["done", 4])
+})
+
+story("a loop of races inside an activity is refused in its first round", function*({ host, log, step }) {
+  const a = yield* host("a", Job.toLayer(() => step("all", Effect.retry(race("r", [step("pay")]), { times: 1 }))))
+  expect([yield* a.run(Effect.andThen(start(), Effect.delay(stateOf(), 3_000))), log])
+    .toMatchObject([{ status: "blocked", detail: expect.stringMatching(/Move the loop out/) }, ["all"]])
+})
 
 story("branches whose order depends on a promise block their execution", function*({ host, log, step }) {
   const answers = []

@@ -4,7 +4,6 @@
  */
 import type * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
-import { constTrue } from "effect/Function"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import { errorsOf } from "../../../../fibers/Causes.js"
 import { betweenTries, firstRound, isBetweenTries, iterationOf } from "../../../../fibers/Loops.js"
@@ -16,19 +15,22 @@ type Iteration = ReturnType<typeof iterationOf>
 export interface Round {
   readonly iteration: Iteration
   readonly outer: Round | undefined
-  /** The rounds of one loop share it. If its first round could not be told from the one around it, `first` is that one. */
-  readonly loop: { readonly first?: Round }
+  /** The rounds of one loop share it. */
+  readonly loop: object
   /** The number of rounds before it. */
   readonly repetitions: number
-  /** How the round before it has ended. `Effect.repeat` may get a failure as a value, in order to try again or to go on. */
-  readonly follows?: "failure" | "failure as a value" | "success"
+  /** How the round before it has ended. A retry follows a failure, and a further round of `Effect.repeat` a success. */
+  readonly follows?: "failure" | "success"
 }
 
-/** A fiber may handle this many further errors between the failure of a round and the next one, as in its Schedule. */
-const maxErrors = 8
+/** A round, and the failure that has ended it. */
+interface Ending {
+  readonly cause: Cause.Cause<unknown>
+  readonly round: Round
+}
 
-/** The tags of what `Effect.exit`, `Effect.option` and the like make of a failure. */
-const failureTags = new Set<unknown>(["Failure", "None"])
+/** This many rounds of other loops may fail between two rounds of a retry, as in its Schedule. */
+const maxEndings = 8
 
 /** Provide this service to a job or a body. The first round of a loop then differs from the code around it. */
 export const outsideOfLoops = [betweenTries[0], { ...betweenTries[1] }] as const
@@ -38,7 +40,7 @@ export const roundsAround = (round: Round): ReadonlyArray<Round> =>
   round.outer === undefined ? [round] : [round, ...roundsAround(round.outer)]
 
 export const isInLoop = (round: Round, loop: Round["loop"]): boolean =>
-  roundsAround(round).some((one) => one.loop === loop || one === loop.first)
+  roundsAround(round).some((one) => one.loop === loop)
 
 export class Rounds {
   private readonly ofBody: Round = { iteration: outsideOfLoops[1], outer: undefined, loop: {}, repetitions: 0 }
@@ -47,16 +49,12 @@ export class Rounds {
   private readonly fibers = new WeakMap<AnyFiber, { readonly round: Round; readonly left: Round | undefined }>()
   /** A compensation brings the metadata of its round back, which begins no further round. */
   private readonly seen = new WeakSet<Iteration>()
-  /** The latest errors of each fiber since it has last begun a further round. */
-  private readonly errors = new WeakMap<AnyFiber, ReadonlyArray<unknown>>()
+  /** The latest endings on each fiber that no further round has followed, the last one first. */
+  private readonly endings = new WeakMap<AnyFiber, ReadonlyArray<Ending>>()
+  /** Set if the last operation was a failure. */
+  private failure: { readonly fiber: AnyFiber; readonly cause: Cause.Cause<unknown> } | undefined = undefined
   private lastFiber: AnyFiber | undefined = undefined
   private lastContext: Context.Context<never> | undefined = undefined
-
-  /**
-   * All first rounds share their metadata, so one inside another changes nothing in the context. Where `marksFirstRounds` is true,
-   * each gets a copy instead.
-   */
-  constructor(private readonly marksFirstRounds: (fiber: AnyFiber) => boolean = constTrue) {}
 
   of(fiber: AnyFiber): Round {
     this.onOperation(fiber)
@@ -64,18 +62,20 @@ export class Rounds {
   }
 
   onFailure(fiber: AnyFiber, cause: Cause.Cause<unknown>): void {
-    const errors = new Set([...errorsOf(cause), ...this.errors.get(fiber) ?? []])
-    if (errors.size > 0) this.errors.set(fiber, [...errors].slice(0, maxErrors))
+    this.failure = { fiber, cause }
   }
 
   onOperation(fiber: AnyFiber): void {
     const context = fiber.context
+    const { failure } = this
+    this.failure = undefined
     if (context === this.lastContext && fiber === this.lastFiber) return
     this.lastFiber = fiber
     this.lastContext = context
 
     const iteration = iterationOf(context)
-    if (iteration === firstRound && this.marksFirstRounds(fiber)) {
+    // all first rounds share their metadata, so one inside another would change nothing in the context
+    if (iteration === firstRound) {
       replaceService(fiber, betweenTries[0], { ...firstRound })
       return this.onOperation(fiber)
     }
@@ -87,7 +87,12 @@ export class Rounds {
       : this.byContext.get(context) ??
         (iteration === current.iteration ? current : this.enter(fiber, context, current, own?.left))
     if (round !== this.ofBody) this.byContext.set(context, round)
-    if (round !== current) this.fibers.set(fiber, { round, left: current })
+    if (round === current) return
+    this.fibers.set(fiber, { round, left: current })
+    const ended = failure?.fiber === fiber ? roundsAround(current).find(({ outer }) => outer === round) : undefined
+    if (ended === undefined) return
+    const earlier = this.endings.get(fiber)?.slice(0, maxEndings) ?? []
+    this.endings.set(fiber, [{ cause: failure!.cause, round: ended }, ...earlier])
   }
 
   private enter(fiber: AnyFiber, context: Context.Context<never>, outer: Round, left: Round | undefined): Round {
@@ -97,14 +102,15 @@ export class Rounds {
       return { iteration, outer: isBetweenTries(context) ? undefined : outer, loop: {}, repetitions }
     }
     this.seen.add(iteration)
-    // a failure can end several rounds in one operation
-    const last = left && roundsAround(left).find((one) => one.outer === outer)
-    const isNext = last?.repetitions === repetitions - 1
-    // the input of the Schedule is the error in a retry, and the value in `Effect.repeat`
-    const { input } = iteration
-    const isRetry = this.errors.get(fiber)?.includes(input) === true
-    this.errors.delete(fiber)
-    const follows = isRetry ? "failure" : failureTags.has(Object(input)._tag) ? "failure as a value" : "success"
-    return { iteration, outer, loop: isNext ? last.loop : { first: outer }, repetitions, follows }
+    const precedes = (one: Round) => one.outer === outer && one.repetitions === repetitions - 1
+    const endings = this.endings.get(fiber) ?? []
+    // the input of a retry's Schedule is the error
+    const failed = endings.find(({ cause, round }) => precedes(round) && [...errorsOf(cause)].includes(iteration.input))
+    if (failed === undefined) {
+      const loop = (left && roundsAround(left).find(precedes)?.loop) ?? {}
+      return { iteration, outer, loop, repetitions, follows: "success" }
+    }
+    this.endings.set(fiber, endings.filter((one) => one !== failed))
+    return { iteration, outer, loop: failed.round.loop, repetitions, follows: "failure" }
   }
 }

@@ -171,9 +171,10 @@ export const withChildren = "children"
 
 /**
  * The version of the rules under which new executions start. Under version 0, a repeated name gets the first result, a failure
- * cuts running activities off and leaves children alone, and a defect fails the execution.
+ * cuts running activities off and leaves children alone, and a defect fails the execution. Under version 1, one
+ * `Activity` that was run again after its failure counted as a retry, and a retry around a loop made new uses.
  */
-export const presentRules = 1
+const presentRules = 2
 
 export const entryOf = (kind: Entry["kind"], fields: Partial<Entry> = {}): Entry => (
   { kind, name: "", number: kind === "payload" ? presentRules : 0, value: "", turn: null, at: 0, millis: 0, ...fields }

@@ -70,9 +70,9 @@ export class Body {
 
   constructor(private readonly run: Run, readonly registration: Registration) {
     this.origin = originOfBody(run)
-    this.keys = new DerivedKeys(run)
     this.time = new Time(run)
     this.compensations = new Compensations(run, this.origin)
+    this.keys = new DerivedKeys(run, this.compensations)
     if (run.history.hasPresentRules) {
       Object.assign(run.setup.instance, { workflow: holdingDefects(registration.workflow) })
     }
@@ -84,8 +84,7 @@ export class Body {
     if (!text.startsWith(instance.executionId)) {
       return oldIds?.textFor(text, (id) => this.run.history.started.has(keys.child(id)))
     }
-    this.keys.onDerived(text)
-    return undefined
+    return this.keys.onDerived(text)
   }
 
   /** The fiber has the services of the workflow's layer, and its tasks count from the moment of the fork. */

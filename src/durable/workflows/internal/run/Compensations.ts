@@ -6,11 +6,14 @@ import { type Compensation, isSleep, keys, queuePrefix } from "../execution/data
 import { type Finalizer, intercept } from "../finalizers.js"
 import type { Trace } from "./History.js"
 import type { Run } from "./Run.js"
+import type { Use } from "./Uses.js"
 
 const isStep = (key: string): boolean =>
   (/^(activity|child|start) /.test(key) && !isSleep(key)) || key.startsWith(keys.deferred(queuePrefix))
 
 export class Compensations {
+  /** The activity whose compensation is running. */
+  step: Use | undefined = undefined
   private readonly ended: Array<Compensation> = []
   /** The last step among the first `turns` turns, and the number of finalizers that were added since. */
   private last: { turns: number; step: Trace | undefined; count: number } = { turns: 0, step: undefined, count: 0 }
@@ -60,12 +63,14 @@ export class Compensations {
   private watch(finalizer: Finalizer, isCompensation: boolean): Finalizer {
     const { last, origin, run, run: { history, turns } } = this
     const step = this.turnsSince(last.turns).findLast(({ key }) => isStep(key)) ?? last.step
+    const use = isCompensation ? run.uses.lastStep?.use : undefined
     const index = step === last.step ? last.count : 0
     this.last = { turns: turns.taken, step, count: index + 1 }
     return (exit) =>
       Effect.suspend(() => {
         if (!run.isEnding) return finalizer(exit)
         const after = step === undefined ? -1 : this.positionOf(step)
+        this.step = use
         run.uses.beginFinalizer(`finalizer ${after}.${index}`)
         const earlier = history.compensated.find((one) => one.after === after && one.index === index)
         // equal calls are numbered across all compensations, so these are made again, and take no second effect

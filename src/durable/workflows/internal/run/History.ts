@@ -11,7 +11,6 @@ import {
   isSleep,
   keys,
   ofEffect3,
-  presentRules,
   signalSources,
   sizeOf,
   type Turn,
@@ -67,11 +66,13 @@ export class History {
   hasOldPayload = false
   /** False if the execution has started under the rules of an earlier release, by which it then finishes. */
   hasPresentRules = false
+  /** True if it has started under version 1 of the rules, so its history may have other retries than a replay finds. */
+  hasGuessedRetries = false
   /** The names that uses have got where a replay may not count them (`Uses.ts`), by their places. */
   readonly uses = new Map<string, string>()
   readonly namesOfUses = new Set<string>()
-  /** The activities that have derived idempotency keys, by the hashes of those, each with its first attempt that has. */
-  readonly keyOwners = new Map<string, { readonly name: string; readonly attempt: number }>()
+  /** The activities that have derived idempotency keys, by the hashes of those. One of a compensation `isFinal`. */
+  readonly keyOwners = new Map<string, { readonly name: string; readonly isFinal: boolean }>()
   /** The keys whose turns wait for running work (`Postponement.ts`), and all that have ever done so. */
   readonly postponed = new Set<string>()
   readonly everPostponed = new Set<string>()
@@ -145,7 +146,7 @@ export class History {
         this.namesOfUses.add(value)
         return
       case "key":
-        return void this.keyOwners.set(name, { name: value, attempt: number })
+        return void this.keyOwners.set(name, { name: value, isFinal: this.ending !== undefined })
       case "postpone":
         return this.takeBack(name)
       case "cancel":
@@ -304,7 +305,8 @@ export class History {
 
   private addPayload({ name, number, value }: Entry): void {
     this.payload = value
-    this.hasPresentRules = number === presentRules
+    this.hasPresentRules = number > 0
+    this.hasGuessedRetries = number === 1
     this.hasOldPayload = name === ofEffect3
   }
 

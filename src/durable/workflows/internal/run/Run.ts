@@ -15,10 +15,18 @@ import { interrupt } from "../../../../fibers/resumption.js"
 import type { TaskCounts } from "../../../../fibers/Surroundings.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
-import { Rounds } from "../../../actors/internal/step/Rounds.js"
 import { type Detail, details } from "../defects.js"
 import type { Instance } from "../effectWorkflows.js"
-import { type Entry, entryOf, isChild, isItem, keys, type Turn, workflowIn } from "../execution/data.js"
+import {
+  type Entry,
+  entryOf,
+  executionIdOfUse,
+  isChild,
+  isItem,
+  keys,
+  type Turn,
+  workflowIn
+} from "../execution/data.js"
 import { type AnyExit, isSuccess } from "../exits.js"
 import { Bursts } from "./Bursts.js"
 import type { History, Result } from "./History.js"
@@ -122,9 +130,7 @@ export class Run {
     this.reports = new Reports(this)
     this.detail = this.mode.forOperators(details.full) ?? details.withoutStack
     this.starts = new Starts(link)
-    // only activities and compensations call actors
-    const rounds = new Rounds((fiber) => this.isEnding || sceneOf(fiber)?.within !== undefined)
-    this.uses = new Uses(link, this.bursts, rounds)
+    this.uses = new Uses(link, this.bursts)
     this.turns = new Turns(link.history, this.starts.isReached)
     this.questions = new Questions(link.history, this.turns)
     this.firstLength = link.history.length
@@ -331,6 +337,12 @@ export class Run {
       ...races.length > 0 && { races },
       ...isFinal && { isFinal }
     }
+  }
+
+  /** Returns the execution id from which Effect derives the `Activity.idempotencyKey` of a use. */
+  idOf({ name, number }: Use): string {
+    const { history: { hasPresentRules, renewals }, setup: { instance } } = this
+    return executionIdOfUse(instance.executionId, number, hasPresentRules ? renewals.get(name) ?? 0 : 0)
   }
 
   siteOf({ within }: Pick<Scene, "within">, instance: Instance): Site {

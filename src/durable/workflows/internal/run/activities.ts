@@ -23,7 +23,7 @@ import {
   type Result as Returned,
   WorkflowInstance
 } from "../effectWorkflows.js"
-import { clockPrefix, entryOf, executionIdOfUse, isSleep, keys, type Turn } from "../execution/data.js"
+import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
 import { type AnyExit, defectExit, encodeValue, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
 import { intercept } from "../finalizers.js"
 import { isForced, originOfActivity } from "./calls.js"
@@ -32,7 +32,7 @@ import { instanceWithin, isolated } from "./isolation.js"
 import { blockForOrder, decoded, inTask, nested, resultOf } from "./operations.js"
 import { blockFor, BlockingDefect, type Stop } from "./phases.js"
 import { CurrentScene, type Run, type Running, type Scene, scopeOf } from "./Run.js"
-import { assertKeys, type Use } from "./Uses.js"
+import type { Use } from "./Uses.js"
 
 /** Begins the name of an activity that waits for a rate limit, as stored histories have it. It can begin again, and keeps its turn. */
 const rateLimiterPrefix = "DurableRateLimiter/"
@@ -110,18 +110,6 @@ const encodedOf = (run: Run, activity: AnyActivity, fiber: AnyFiber): Effect.Eff
   return Effect.flatMap(inbox.transact(env, text), (stored) => exitOf(stored))
 }
 
-/** Gives an activity the execution id from which Effect derives the `Activity.idempotencyKey` of this use. */
-const setIdOfUse = ({ history }: Run, instance: Instance, use: Use): void => {
-  const renewals = history.hasPresentRules ? history.renewals.get(use.name) ?? 0 : 0
-  const id = executionIdOfUse(instance.executionId, use.number, renewals)
-  if (id === instance.executionId && !use.isDoubtful) return
-  const get = (): string => {
-    assertKeys(use)
-    return id
-  }
-  Object.defineProperty(instance, "executionId", { get })
-}
-
 /** What the body has asked for. */
 interface Asked {
   readonly key: string
@@ -154,9 +142,8 @@ const perform = (
     const beganAt = now()
     // another branch may have got leave for the same name
     if (run.isUnderWay(key) || run.history.results.has(key) || run.isAbandoned) return Effect.succeed("taken")
-    const instance = instanceWithin(run.setup.instance)
-    setIdOfUse(run, instance, use)
-    const origin = originOfActivity(run, { name, attempt, turn }, use, (stop) => nested(scene, run.halt(stop)))
+    const instance = instanceWithin(run.setup.instance, run.idOf(use))
+    const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
     const isNap = isSleep(key) && (within === undefined || within.name.startsWith(rateLimiterPrefix))
     const firstStart = within?.firstStart ?? run.history.firstStarts.get(key) ?? Infinity
     run.starts.onBegin(key)
@@ -257,7 +244,7 @@ const ask = (
   givenAttempt: number
 ): Effect.Effect<Returned> => {
   const { run, within } = scene
-  const use = run.uses.ofActivity(given, givenAttempt, run.siteOf(scene, instance))
+  const use = run.uses.ofActivity(given.name, givenAttempt, run.siteOf(scene, instance), !run.refusesDoubtsIn(within))
   if (typeof use === "string") return blockForOrder(scene, use)
   const { attempt, name } = use
   const turn = run.turnOf(scene, instance)
@@ -267,7 +254,7 @@ const ask = (
   const complete = ({ exit: text, position }: Result): Effect.Effect<Returned> => {
     const exit = exitOf(text)
     run.uses.end(use, exit._tag === "Success" ? "succeeded" : "failed")
-    if (within === undefined && !isSleep(key)) run.uses.lastStep = { name: keys.activity(name, 1) }
+    if (within === undefined && !isSleep(key)) run.uses.lastStep = { name: keys.activity(name, 1), use }
     run.reports.onResult(name, attempt, text)
     // this run has checked its own results before it stored them
     if (position >= run.firstLength) return Effect.succeed(new Complete({ exit }))

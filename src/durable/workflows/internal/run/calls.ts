@@ -10,16 +10,14 @@ import type { FirstCallee } from "../../../actors/internal/rows/callRecords.js"
 import { isMigrated } from "../../../actors/internal/rows/jobNotes.js"
 import type { ActorType } from "../../../actors/internal/schemas/ActorType.js"
 import { ageOf } from "../../../actors/internal/schemas/manifests.js"
-import type { Callee } from "../../../actors/internal/step/Callee.js"
 import { withCallee } from "../../../actors/internal/step/FirstCallees.js"
 import { Origin, type RunningJob } from "../../../actors/internal/step/Origin.js"
 import { isDivergence } from "../../../actors/internal/step/Repetitions.js"
-import { compensations, entryOf, keys, type Turn } from "../execution/data.js"
+import { compensations, entryOf, type Turn } from "../execution/data.js"
 import { persistently } from "../retries.js"
 import type { Pin } from "./History.js"
 import type { Stop } from "./phases.js"
 import type { Run } from "./Run.js"
-import { assertKeys, type Use } from "./Uses.js"
 
 /** A run retires the keys of at most this many activities early. The others expire after the execution has been deleted. */
 const maxOrigins = 1_000
@@ -75,33 +73,6 @@ const pin = (
     yield* run.record(entryOf("calls", { name, number, value, turn: attempt === 1 ? turn : null }))
   }).pipe(Effect.orDie)
 
-/** The names of the activities whose origins a run keeps. */
-const names = new WeakMap<Origin, string>()
-
-/**
- * Returns an activity that may have undone a call of this one. It has begun between two attempts, in the code that retries them, and
- * may have changed the same actor. If it has run before this run, only the type of its actors is known.
- */
-const laterCaller = (run: Run, { attempt, name }: Caller, { key, type }: Callee): string | undefined => {
-  const { history: { firstStarts, pins, results }, origins, uses } = run
-  const { position } = pins.get(name)!
-  const ends = Array.from({ length: attempt - 1 }, (_, i) => results.get(keys.activity(name, i + 1))?.position ?? -1)
-  const from = ends.find((end) => end > position) ?? position
-  const until = firstStarts.get(keys.activity(name, attempt)) ?? Infinity
-  return [...pins].find(([other, its]) => {
-    if (its.position <= position || !its.formats.some(([called]) => called === type.name)) return false
-    // an activity inside another one has no start
-    const began = firstStarts.get(keys.activity(other, 1)) ?? its.position
-    if (began < from || began > until || uses.isBesideRetry(name, other)) return false
-    const known = origins.filter((origin) => names.get(origin) === other)
-    return known.length === 0 || known.some(({ repetitions }) => repetitions?.mayHaveChanged(key))
-  })?.[0]
-}
-
-const undoneBy = (name: string, later: string): string =>
-  `the activity ${name} is retried, and repeats a call that takes no effect again. The activity ${later} has since called the ` +
-  `same actor. If that has undone the call, restart the execution, retry with Activity.retry, and put Activity.CurrentAttempt into the name ${name}`
-
 /** True if a resume with force has said that the calls of this activity so far stand. */
 export const isForced = ({ history }: Run, name: string): boolean =>
   history.latest.force > (history.pins.get(name)?.position ?? Infinity)
@@ -116,11 +87,6 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
     isUncounted: isUncounted(incarnation),
     get failures() {
       return isForced(run, name) ? 0 : (caller.attempt - 1) * maxDeaths + deaths
-    },
-    onRepetition: (callee) => {
-      const later = caller.attempt === 1 || isForced(run, name) ? undefined : laterCaller(run, caller, callee)
-      if (later === undefined) return Effect.void
-      return halt({ _tag: "Block", cause: `${undoneBy(name, later)}. Otherwise resume it with force` })
     },
     work: () => ({ partition: epoch.partition, actor: actorKey }),
     contentOf: (type, message) => {
@@ -149,7 +115,6 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
   const identity = () => ({ name: `${actorKey}/${incarnation}/${name}` })
   const origin: Origin = new Origin(epoch, actorKey, identity, undefined, own)
   origin.rounds = run.uses.rounds
-  names.set(origin, name)
   return origin
 }
 
@@ -157,9 +122,8 @@ const originOf = (run: Run, caller: Caller, halt: (stop: Stop) => Effect.Effect<
 export const originOfActivity = (
   run: Run,
   caller: Caller,
-  use: Use,
   halt: (stop: Stop) => Effect.Effect<never>
-): Origin => originOf(run, caller, halt, () => assertKeys(use))
+): Origin => originOf(run, caller, halt)
 
 /** All compensations run again after a crash, so their calls can be counted together. */
 export const originOfBody = (run: Run): Origin =>

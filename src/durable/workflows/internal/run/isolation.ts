@@ -11,8 +11,9 @@ import type { AnyExit } from "../exits.js"
 import { closeIfEmpty } from "../finalizers.js"
 
 /** Returns the instance for an activity. `WorkflowInstance.initial` would run a fiber to make its Scope. */
-export const instanceWithin = (outer: Instance): Instance => ({
+export const instanceWithin = (outer: Instance, executionId: string): Instance => ({
   ...outer,
+  executionId,
   scope: Scope.makeUnsafe(),
   suspended: false,
   abandoned: false,
