@@ -39,7 +39,6 @@ for (const [name, retry] of Object.entries(retries)) {
 }
 
 story("a child in a retry is compensated once, by each of its compensations", function*({ host, log, step }) {
-  const Child = declare("Child")
   const undo = (name) => Workflow.withCompensation(() => Effect.orDie(step(name)))
   const child = Child.execute({ id: "c" }).pipe(undo("inner"), undo("outer"))
   const whole = Effect.retry(Effect.andThen(child, step("ship", Effect.fail("busy"))), { times: 1 })
@@ -68,7 +67,10 @@ const approval = (n) => race(`end ${n}`, [wait("approval"), Effect.as(sleep(`tim
 const waits = {
   "a loop": (pay) => Effect.forEach([1, 2], () => Effect.andThen(wait("approval"), pay)),
   "a loop of races": (pay) => Effect.forEach([1, 2], (n) => Effect.all([approval(n), pay, sleep("rest", "2 minutes")])),
-  "concurrent races": (pay) => together([1, 2], (n) => Effect.andThen(approval(n), pay))
+  "a loop in a branch": (pay) =>
+    together([1], () => Effect.forEach([1, 2], () => Effect.andThen(Effect.race(wait("approval"), Effect.never), pay))),
+  "one round of a retry": (pay) =>
+    Effect.retry(Effect.forEach([1, 2], () => Effect.andThen(wait("approval"), pay)), { times: 1 })
 }
 
 for (const [name, place] of Object.entries(waits)) {
@@ -82,6 +84,49 @@ for (const [name, place] of Object.entries(waits)) {
     yield* a.run(interrupt())
     expect(yield* statusAfter(a, 20_000)).toBe("interrupted")
   })
+}
+
+const orCancel = (name) => Effect.race(sleep(name, "10 minutes"), wait("cancel"))
+const sharing = {
+  "concurrent branches": () => together(["pack", "bill"], orCancel),
+  "concurrent durable races": () =>
+    together([1, 2], (n) => race(`end ${n}`, [orCancel(`step ${n}`).pipe(Effect.as(""))])),
+  "a branch that begins after the signal": () => Effect.forEach(["a", "b", "c"], orCancel, { concurrency: 2 }),
+  "a branch that waits in a later run": () =>
+    together(
+      [0, 1],
+      (n) => Effect.andThen(n === 0 ? Effect.void : sleep("late", "2 minutes"), race(`end ${n}`, [wait("cancel")]))
+    ),
+  "the rounds of a retry": (step) =>
+    Effect.retry(Effect.andThen(wait("cancel"), step("ship", atFirst(1, Effect.fail("busy")))), { times: 1 })
+}
+
+for (const [name, place] of Object.entries(sharing)) {
+  story(`one signal ends the waits of ${name}`, function*({ host, step }) {
+    const a = yield* serve(host, Effect.andThen(place(step), sleep("rest", "2 minutes")))
+    yield* Effect.delay(a.run(signal("cancel")), 20_000)
+    expect(yield* statusAfter(a, 250_000)).toBe("succeeded")
+  })
+}
+
+const [Child, Middle] = [declare("Child"), declare("Middle")]
+const delivery = Child.execute({ id: "c" })
+const parents = {
+  "its body": () => delivery,
+  "an activity": ({ step }) => step("deliver", delivery),
+  "a race": () => race("end", [delivery]),
+  "a branch beside a running step": ({ step }) =>
+    Effect.all([delivery, step("slow", Effect.sleep(15_000))], { concurrency: 2 }),
+  "another child": () => Middle.execute({ id: "m" })
+}
+
+for (const [name, place] of Object.entries(parents)) {
+  story(`a parent compensates if the child of ${name} is interrupted`, function*(office) {
+    const children = [Child.toLayer(() => wait("never")), Middle.toLayer(() => delivery)]
+    const a = yield* serve(office.host, Effect.andThen(office.undoable("charge"), place(office)), ...children)
+    yield* Effect.delay(a.run(interrupt("c", Child)), 10_000)
+    expect([yield* statusAfter(a, 30_000), office.log.at(-1)]).toEqual(["failed", "undo charge"])
+  }, { crashes: true })
 }
 
 story("a wait that has lost its race has received nothing", function*({ host }) {

@@ -19,7 +19,6 @@ import { CurrentOrigin, type Origin } from "../../../actors/internal/step/Origin
 import { outsideOfLoops } from "../../../actors/internal/step/Rounds.js"
 import {
   abandon,
-  CaptureDefects,
   inOrder,
   interruption,
   observed,
@@ -48,6 +47,7 @@ import { holdingDefects } from "../heldDefects.js"
 import { originOfBody } from "./calls.js"
 import { Compensations } from "./Compensations.js"
 import { DerivedKeys } from "./DerivedKeys.js"
+import { holds } from "./holding.js"
 import { blockFor, type Stop } from "./phases.js"
 import { CurrentScene, type Run, sceneOf, scopeOf } from "./Run.js"
 import { guardScopeOf } from "./scopes.js"
@@ -144,6 +144,7 @@ export class Body {
     onOperation: (fiber) => {
       this.run.bursts.onOperation(fiber)
       this.run.uses.rounds.onOperation(fiber)
+      this.run.receipts.onOperation(fiber)
     },
     onFailure: (fiber, cause) => {
       if (isOfBody(fiber)) this.run.bursts.onFailure(fiber, cause)
@@ -226,16 +227,14 @@ export class Body {
   }
 
   private stopFor(exit: AnyExit | undefined): Stop | undefined {
-    const { annotations } = this.run.setup.instance.workflow
+    const { workflow } = this.run.setup.instance
     if (exit?._tag !== "Failure" || isInterruption(exit)) return undefined
     const block = blockFor(exit.cause)
     if (block !== undefined) return block
-    if (Context.get(annotations, SuspendOnFailure)) {
+    if (Context.get(workflow.annotations, SuspendOnFailure)) {
       return { _tag: "Suspend", failure: failureText(exit.cause, this.run.detail), isDefect: Cause.hasDies(exit.cause) }
     }
-    return !Context.get(annotations, CaptureDefects) && Cause.hasDies(exit.cause)
-      ? { _tag: "Crash", cause: exit.cause }
-      : undefined
+    return holds(workflow, exit.cause) ? { _tag: "Crash", cause: exit.cause } : undefined
   }
 
   /** A result that cannot be stored is a defect of the workflow. */

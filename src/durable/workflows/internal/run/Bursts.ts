@@ -20,8 +20,8 @@ export class Bursts {
   isPrompted = true
   /** True if a branch of `Effect.all` or the like has failed in it, and the other branches are being interrupted. */
   hasFailedBranch = false
-  /** True if the last failure is a defect. */
-  hasDied = false
+  /** The last failure that is no interruption. */
+  cause: Cause.Cause<unknown> = Cause.empty
   /** The id of the youngest fiber that has run. */
   youngest = 0
   /** The last fiber that has met a failure in it. */
@@ -68,7 +68,7 @@ export class Bursts {
   onFailure(fiber: AnyFiber, cause: Cause.Cause<unknown>): void {
     if (!Cause.hasInterruptsOnly(cause)) {
       this.failed = fiber
-      this.hasDied = Cause.hasDies(cause)
+      this.cause = cause
       return
     }
     if (this.interrupted.has(fiber)) return

@@ -8,6 +8,7 @@ import {
   forces,
   isChild,
   isItem,
+  isSignal,
   isSleep,
   keys,
   ofEffect3,
@@ -97,6 +98,8 @@ export class History {
   private readonly skips: Array<{ readonly from: number; readonly position: number }> = []
   /** The races within which the body has done recorded work. */
   readonly racesWithWork = new Set<string>()
+  /** The keys of the signals that the body has got within each race. */
+  readonly signalsOfRaces = new Map<string, Array<string>>()
   /** The races that have ended, and whose branches a replay runs again. */
   readonly racesToReplay = new Set<string>()
   /** The times of day that the body has read, by their moments. */
@@ -190,6 +193,7 @@ export class History {
         return void this.times.delete(number)
       case "received":
         this.received.add(name)
+        for (const race of isSignal(name) ? turn?.races ?? [] : []) this.signalsOfRaces.getOrInsert(race, []).push(name)
         this.maySkip = false
         if (this.postponed.has(name)) this.postponed.clear()
         return this.addTurn(name, turn, position)

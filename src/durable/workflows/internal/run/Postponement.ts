@@ -10,11 +10,12 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { CaptureDefects, SuspendOnFailure } from "../effectWorkflows.js"
+import { SuspendOnFailure } from "../effectWorkflows.js"
 import { entryOf, isChild, isItem, isSleep, keys } from "../execution/data.js"
 import { isSuccess } from "../exits.js"
 import type { Bursts } from "./Bursts.js"
 import type { History, Result } from "./History.js"
+import { holds } from "./holding.js"
 import type { Question, Questions } from "./Questions.js"
 import type { Setup } from "./Setup.js"
 import type { Starts } from "./Starts.js"
@@ -81,12 +82,10 @@ export class Postponement {
 
   /** Returns true if a failed branch has cut the wait for this key off, and the failure now waits for its end. */
   private cancels(key: string): boolean {
-    const { bursts, history, isRunning, setup: { instance: { workflow: { annotations } }, link }, turns } = this.run
+    const { bursts, history, isRunning, setup: { instance: { workflow }, link }, turns } = this.run
     if (!isRunning || !bursts.hasFailedBranch || !this.awaited.includes(key)) return false
     // such a failure only holds the execution, which must undo nothing
-    if (Context.get(annotations, SuspendOnFailure) || (bursts.hasDied && !Context.get(annotations, CaptureDefects))) {
-      return false
-    }
+    if (Context.get(workflow.annotations, SuspendOnFailure) || holds(workflow, bursts.cause)) return false
 
     const last = history.turns[turns.taken - 1]?.key
     const isOwnTurn = last === key || (isChild(key) && last === keys.start(key.slice(keys.child("").length)))
@@ -121,7 +120,7 @@ export class Postponement {
   get isFailureProvisional(): boolean {
     const { bursts, history, isRunning, setup: { instance: { workflow } }, turns } = this.run
     if (!isRunning || !bursts.hasFailedBranch || !history.hasPresentRules) return false
-    return turns.isReplaying || (bursts.hasDied && !Context.get(workflow.annotations, CaptureDefects))
+    return turns.isReplaying || holds(workflow, bursts.cause)
   }
 
   /** Takes the last turn back, and returns whether it could. That happens again only for further work, so it has an end. */

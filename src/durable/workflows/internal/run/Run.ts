@@ -15,6 +15,7 @@ import { interrupt } from "../../../../fibers/resumption.js"
 import type { TaskCounts } from "../../../../fibers/Surroundings.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
+import type { Round } from "../../../actors/internal/step/Rounds.js"
 import { type Detail, details } from "../defects.js"
 import type { Instance } from "../effectWorkflows.js"
 import {
@@ -34,6 +35,7 @@ import { type Course, invariant, type Phase, type Stop, successors } from "./pha
 import { Postponement } from "./Postponement.js"
 import { type Question, Questions } from "./Questions.js"
 import { Races } from "./Races.js"
+import { Receipts } from "./Receipts.js"
 import { type Begun, Reports } from "./Reports.js"
 import { Retries } from "./Retries.js"
 import type { Setup } from "./Setup.js"
@@ -64,6 +66,12 @@ export interface Running extends Begun {
 export interface Scene {
   readonly run: Run
   readonly within: Running | undefined
+}
+
+/** Where a wait for a signal was. One of a compensation `isFinal`. */
+export interface Receiver extends Pick<Scene, "within"> {
+  readonly round: Round
+  readonly isFinal: boolean
 }
 
 export class CurrentScene extends Context.Service<CurrentScene, Scene>()("synod/ActorWorkflows/Scene") {}
@@ -100,8 +108,7 @@ export class Run {
   busyCount = 0
   /** The keys of the children and queue items whose failures the body has got. */
   readonly failed = new Set<string>()
-  /** By the keys of signals, the waits that are open or have got the signal. */
-  readonly receivers = new Map<string, Set<Pick<Scene, "within">>>()
+  readonly receipts = new Receipts<Receiver>()
   /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
   isActive = true
   readonly mode: Mode

@@ -14,7 +14,6 @@ import { briefOf } from "../../../actors/internal/errors.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import {
   type AnyActivity,
-  CaptureDefects,
   checkExit,
   checkStoredExit,
   Complete,
@@ -28,6 +27,7 @@ import { type AnyExit, defectExit, encodeValue, exitOf, failureText, isSuccess, 
 import { intercept } from "../finalizers.js"
 import { isForced, originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
+import { holds } from "./holding.js"
 import { instanceWithin, isolated } from "./isolation.js"
 import { blockForOrder, decoded, inTask, nested, resultOf } from "./operations.js"
 import { blockFor, BlockingDefect, type Stop } from "./phases.js"
@@ -126,8 +126,7 @@ const recordsDefects = ({ history: { ending, interruption }, isRunning }: Run): 
 
 /** True if a defect ends this attempt without a result. The next run relies on the activities inside it, so none may be undone. */
 const runsAgain = (run: Run, exit: AnyExit): boolean =>
-  exit._tag === "Failure" && Cause.hasDies(exit.cause) && !recordsDefects(run) &&
-  !Context.get(run.setup.instance.workflow.annotations, CaptureDefects)
+  exit._tag === "Failure" && holds(run.setup.instance.workflow, exit.cause) && !recordsDefects(run)
 
 /** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
 const perform = (
@@ -201,7 +200,7 @@ const perform = (
           isGivenUp() ? record(ownExit!) : Cause.hasInterruptsOnly(cause)
             ? Effect.failCause(cause)
             // an interruption waits for the activity, which would otherwise be repeated without an end
-            : recordsDefects(run)
+            : recordsDefects(run) || !holds(instance.workflow, cause)
             ? record(Exit.failCause(cause))
             : Effect.succeed(blockFor(cause) ?? { _tag: "Crash", cause }),
         onSuccess: (result): Effect.Effect<Stop | undefined> => {

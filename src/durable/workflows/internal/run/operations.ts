@@ -1,16 +1,15 @@
 /** What the body of a workflow can do beside activities: wait for deferreds, sleep, start children, and take a patch. */
 import * as Cause from "effect/Cause"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { iterationOf } from "../../../../fibers/Loops.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { briefOf } from "../../../actors/internal/errors.js"
+import { isInLoop, roundsAround } from "../../../actors/internal/step/Rounds.js"
 import {
   type AnyDeferred,
   type AnyWorkflow,
-  CaptureDefects,
   checkStoredExit,
   Complete,
   CompletedDeferred,
@@ -36,7 +35,8 @@ import {
 import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit, isSuccess, textOfExit } from "../exits.js"
 import { digestOf } from "../payloads.js"
 import type { Result } from "./History.js"
-import type { Run, Scene } from "./Run.js"
+import { holds, interruptionOf } from "./holding.js"
+import type { Receiver, Run, Scene } from "./Run.js"
 import type { Use } from "./Uses.js"
 
 /**
@@ -136,23 +136,28 @@ const resultOfWork = (scene: Scene, key: string, turn: Turn | null): Effect.Effe
   })
 }
 
-/** Waits for a signal. It blocks the execution if another wait gets that too, except in an earlier attempt of its activity. */
-const resultOfSignal = (scene: Scene, key: string, turn: Turn | null): Effect.Effect<Result> => {
-  const { run, run: { receivers, turns }, within } = scene
-  const block = () => {
-    const cause = `a second wait for ${describeKey(key)} would get the same signal as the first. ` +
-      "Give each wait a deferred with a name of its own, or keep the first result in a variable"
-    return run.halt({ _tag: "Block", cause, isInterruptible: true })
-  }
-  // a replay skips the waits of a finished race, and takes their turns all the same
-  if (turns.hasPassed(key)) return block()
+const receiverAt = ({ run, within }: Scene): Receiver => (
+  { within, round: run.uses.rounds.of(Fiber.getCurrent()!), isFinal: run.isEnding } // a fiber waits
+)
 
-  const waits = receivers.getOrInsertComputed(key, () => new Set())
-  const own = { within }
-  waits.add(own)
-  const isOwn = (wait: typeof own) => wait === own || (wait.within !== within && wait.within?.use === within?.use)
-  const result = Effect.onInterrupt(resultOf(scene, key, turn), () => Effect.sync(() => waits.delete(own)))
-  return Effect.tap(result, () => [...waits].every(isOwn) ? Effect.void : block())
+/** True if a wait expects the signal of an earlier one: it is a retry of that, or a compensation reads what the body has read. */
+const repeats = ({ isFinal, round, within }: Receiver, first: Receiver): boolean => {
+  if (isFinal !== first.isFinal || (within !== first.within && within?.use === first.within?.use)) return true
+  return roundsAround(round).some((one) =>
+    one.follows === "failure" && isInLoop(first.round, one.loop) && !roundsAround(first.round).includes(one)
+  )
+}
+
+/** Waits for a signal. It blocks the execution if the same branch has got that before. */
+const resultOfSignal = (scene: Scene, key: string, turn: Turn | null): Effect.Effect<Result> => {
+  const { run, run: { receipts } } = scene
+  const [own, first] = [receiverAt(scene), receipts.before(key)]
+  if (first === undefined || repeats(own, first)) {
+    return Effect.map(resultOf(scene, key, turn), (result) => (receipts.add(key, own), result))
+  }
+  const cause = `a second wait for ${describeKey(key)} would get the same signal as the first. ` +
+    "Give each wait a deferred with a name of its own, or keep the first result in a variable"
+  return run.halt({ _tag: "Block", cause, isInterruptible: true })
 }
 
 export const deferred = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Effect<AnyExit | undefined> =>
@@ -188,6 +193,8 @@ const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Ef
     : resultOf(scene, key, turn)
   const stored = Effect.map(result, ({ exit }) => {
     if (turn === null && use === undefined && isSignal(key)) noteRead(run, key)
+    // a replay skips the waits of a finished race
+    for (const signal of history.signalsOfRaces.get(key) ?? []) run.receipts.add(signal, receiverAt(scene))
     return exitOf(exit, "encoded")
   })
   const checked = nested(scene, Effect.flatMap(stored, (exit) => decoded(run, key, () => checkStoredExit(given, exit))))
@@ -198,8 +205,7 @@ const lookUp = (scene: Scene, instance: Instance, given: AnyDeferred): Effect.Ef
 export const isResult = ({ setup: { instance: { workflow } } }: Run, exit: AnyExit): boolean =>
   exit._tag === "Success" ||
   // a branch that was interrupted, or a defect that holds the execution
-  !(Cause.hasInterruptsOnly(exit.cause) ||
-    (Cause.hasDies(exit.cause) && !Context.get(workflow.annotations, CaptureDefects)))
+  !(Cause.hasInterruptsOnly(exit.cause) || holds(workflow, exit.cause))
 
 /** Completes a deferred of the run's own execution, as `DurableDeferred.into` and races do. `value` is the text of an exit. */
 export const complete = (scene: Scene, name: string, value: string): Effect.Effect<void> =>
@@ -303,9 +309,8 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
   const result = Effect.flatMap(
     Effect.suspend(() => resultOfWork(scene, key, run.turnOf(scene, instance))),
     ({ exit }) =>
-      // Effect would take the interruption for that of the activity, and run the activity again
-      exit === interruptedExit && scene.within !== undefined
-        ? Effect.succeed(Exit.die(new Error(`the execution ${actorId} was interrupted`)))
+      exit === interruptedExit
+        ? Effect.succeed(Exit.die(interruptionOf(actorId)))
         : decoded(run, key, () => decodeResult(workflow, exit))
   )
   const whole = Effect.map(Effect.andThen(start, result), (exit) => new Complete({ exit }))
