@@ -30,7 +30,7 @@ const Body = Schema.Struct({
   tag: Text,
   /** The bytes of the message, in Base64. */
   message: Text,
-  /** Marks a task with `after`, for which the table notes the time of the commit. */
+  /** Marks a signal, or a task with `after`, for which the table notes the time of the commit. */
   isDelayed: Schema.optional(Schema.Literal(true)),
   /** The name of the writer's Schemas. The next three fields are what a reader of this message needs of them. */
   format: Text,
@@ -57,6 +57,8 @@ export interface Bodies {
   readonly tail: string
 }
 
+export const isSignal = (type: string, tag: string): boolean => type === "WorkflowExecution" && tag === "Signal"
+
 /** A message outside of its Schema is a defect, as in a call. */
 export const bodiesOf = ({ declared }: Type<never>, rows: ReadonlyArray<JoinedRow>): Effect.Effect<Bodies> =>
   withFiber((fiber) => {
@@ -66,7 +68,7 @@ export const bodiesOf = ({ declared }: Type<never>, rows: ReadonlyArray<JoinedRo
     const heads = rows.map(({ id, lane, message }) => {
       assertName("the id", id)
       const bytes = Buffer.from(type.write("message", tag, message).bytes).toString("base64")
-      const isDelayed = hasDelay(type, message) || undefined
+      const isDelayed = hasDelay(type, message) || isSignal(type.name, tag) || undefined
       return JSON.stringify({ layout: 1, type: type.name, id, lane, tag, message: bytes, isDelayed }).slice(0, -1)
     })
 

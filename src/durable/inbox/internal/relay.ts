@@ -25,7 +25,8 @@ import { rowOfFormat } from "../../actors/internal/schemas/Formats.js"
 import { jsonIn, nameOf } from "../../actors/internal/schemas/manifests.js"
 import { retimed } from "../../actors/internal/schemas/taskMessages.js"
 import type { Draft } from "../../actors/internal/step/Draft.js"
-import { afterPrefix, type Content, contentOf, prefixOf } from "./body.js"
+import { Signal } from "../../workflows/internal/execution/declaration.js"
+import { afterPrefix, type Content, contentOf, isSignal, prefixOf } from "./body.js"
 import { Budget } from "./Budget.js"
 import type { Row, Table, Taken } from "./Table.js"
 
@@ -84,6 +85,7 @@ const checked = (env: Environment, row: Row): Content => {
   else if (jsonIn(manifest, "message", message) === undefined && !isOpaque(content)) {
     throw new TypeError(`its bytes are no ${message.tag}`)
   }
+  if (isSignal(manifest.type, message.tag)) return { ...content, message: withCommit(env, row, content) }
   return content.isDelayed ? { ...content, message: delayedFromCommit(env, row, message) } : content
 }
 
@@ -97,6 +99,18 @@ const delayedFromCommit = ({ time }: Environment, { createdAt, readAt }: Row, ad
     Math.abs(time.now() - readAt) < clockMarginMillis
       ? { at: Math.ceil(start + after), after: 0 }
       : { at: null, after: Math.max(1, start + after - readAt) })
+}
+
+/** Gives a signal of any release the time of its commit. It uses the age of the row, so the clock of the database may differ. */
+const withCommit = (
+  { time, types }: Environment,
+  { createdAt, readAt }: Row,
+  { manifest, message }: Content
+): Value => {
+  const [type, json] = [types.get(manifest.type)?.type, jsonIn(manifest, "message", message)]
+  if (type === undefined || json === undefined) return message
+  const committedAt = time.now() - (readAt - createdAt)
+  return type.write("message", message.tag, new Signal({ ...JSON.parse(json), committedAt }))
 }
 
 /** Only its receiver can decode a message whose codec was written by hand. */

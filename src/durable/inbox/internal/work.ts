@@ -22,7 +22,6 @@ import { isSuccess } from "../../workflows/internal/exits.js"
 import { type Item, Queue } from "../../workflows/internal/queues/declaration.js"
 import { CurrentItem } from "../../workflows/internal/queues/Work.js"
 import { type Scene, sceneOf } from "../../workflows/internal/run/Run.js"
-import { assertKeys } from "../../workflows/internal/run/Uses.js"
 
 /** Receipts store this as JSON. No two pieces of work have the same one, also if an id is used again. */
 export type Work =
@@ -111,7 +110,6 @@ const ofActivity = (scene: Scene): Running => {
   const { run, within } = scene
   const { actorId: id, incarnation, link, origin: { epoch: { env } } } = run.setup
   const name = within?.name ?? compensations
-  if (within !== undefined) assertKeys(within.use)
   return {
     env,
     attempt: within ?? run,

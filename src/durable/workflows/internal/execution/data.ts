@@ -142,7 +142,7 @@ export const Entry = Schema.Struct({
   number: Num,
   value: Text,
   turn: Schema.NullOr(Turn),
-  /** The time of day of its step, and how long an activity has run. Only operators read them. */
+  /** The time of day of its step, and how long an activity has run, or a signal has waited in the SQL inbox. */
   at: Num,
   millis: Num,
   /** What the entry was before a repair has set it aside. */

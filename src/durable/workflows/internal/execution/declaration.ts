@@ -58,9 +58,9 @@ export class Read extends Request("Read", { payload: { from: Int }, success: Pag
 /** The refusal of a signal that must go to another actor. */
 export const elsewhere = "its execution may have another id"
 
-/** Answers with the reason of a refusal. */
+/** Answers with the reason of a refusal. The relay of the SQL inbox sets `committedAt`, as a time of day at its host. */
 export class Signal extends Request("Signal", {
-  payload: { name: Text, exit: Text, edition: Schema.optional(Int) },
+  payload: { name: Text, exit: Text, edition: Schema.optional(Int), committedAt: Schema.optional(Num) },
   success: Schema.NullOr(Text)
 }) {}
 /** These three answer with the status that they have found. A `parent` sends the first two for its own end. */
@@ -126,10 +126,10 @@ export type Begun = typeof Begun.Type
 export class Begin
   extends Request("Begin", { payload: { job: Int, incarnation: Text }, success: Schema.NullOr(Begun) })
 {}
-/** `isExact` is true if the history now is its first `from` entries, followed by these. */
+/** `isExact` is true if the history now is its first `from` entries, followed by these, which have the time `at`. */
 export class Write extends Request("Write", {
   payload: { run: Int, number: Int, from: Int, entries: Schema.Array(Entry), attempting: Text, key },
-  success: Schema.NullOr(Schema.Struct({ isExact: Flag, event: Num }))
+  success: Schema.NullOr(Schema.Struct({ isExact: Flag, event: Num, at: Schema.optional(Num) }))
 }) {}
 /**
  * No activity runs. With `leaves` the job ends too. It is refused with `false` unless the run has `seen` all entries, because

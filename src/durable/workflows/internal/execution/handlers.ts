@@ -165,8 +165,10 @@ const isInherited = ({ circumstances: { env, mode, now }, self, state }: Step): 
 }
 
 export const signal = Effect.fnUntraced(function*(step: Step, message: messages.Signal) {
-  const { exit, name } = message
-  const [key, entry] = [keys.deferred(name), entryOf("signal", { name, value: exit })]
+  const { now } = step.circumstances
+  const { committedAt = now, exit, name } = message
+  const key = keys.deferred(name)
+  const entry = entryOf("signal", { name, value: exit, millis: Math.max(0, now - committedAt) })
   // a model check tries each order, so some of its signals are always late
   const isWatched = step.circumstances.mode.forOperators(isSignal(key)) === true
   // the result of an item belongs to an execution that has been deleted, and not to the next one
@@ -312,7 +314,10 @@ const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
   const { kind, name, number, value } = entry
   const parent = kind === "start" ? self.id : null
   switch (kind) {
+    case "timer":
     case "signal":
+      // a plain sleep has a new name, and a turn
+      if (entry.turn !== null) return step.append(entry)
       return Effect.map(step.isSettled(keys.deferred(name)), (isSettled) => {
         if (!isSettled) step.settle(keys.deferred(name), entry)
       })
@@ -365,7 +370,8 @@ export const write = (step: Step, message: messages.Write) => {
   }
   const answer = () => ({
     isExact: state.length === from && step.state.length === from + entries.length,
-    event: state.event
+    event: state.event,
+    at: step.circumstances.now
   })
   const reads = applyAll(step, entries)
   return reads === undefined ? answer() : Effect.map(reads, answer)

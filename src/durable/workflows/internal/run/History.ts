@@ -24,6 +24,8 @@ export interface Result {
   readonly position: number
   /** True if a signal, a timer or a child has brought it, and no activity. */
   readonly hasArrived: boolean
+  /** The commit of a signal, or the deadline of a sleep. Any other result follows all that were stored before it. */
+  readonly at: number
 }
 
 /** The body has asked for something. `position` is that of the entry which shows it. */
@@ -82,6 +84,9 @@ export class History {
   /** The keys of the children that must end before the compensations begin. */
   childrenAtEnding: ReadonlyArray<string> = []
   readonly results = new Map<string, Result>()
+  private latestAt = 0
+  /** The times of day at which the stored sleeps are due, by their keys. */
+  readonly deadlines = new Map<string, number>()
   /** The moments at which the body has got a result. A replay repeats them in their order. */
   readonly turns: Array<Trace> = []
   /** The number of them up to the last one that belongs to the body, and not to its compensations. */
@@ -166,7 +171,7 @@ export class History {
         return this.closeStart(name)
       case "activity":
         this.closeStart(keys.activity(name, number))
-        this.results.set(keys.activity(name, number), { exit: value, position, hasArrived: false })
+        this.setResult(keys.activity(name, number), value, position)
         this.maySkip = false
         // each further failure would otherwise need a run of its own
         if (this.postponed.size > 0 && turn !== null && !isSuccess(value)) {
@@ -176,12 +181,7 @@ export class History {
       case "signal":
       case "timer":
       case "child":
-        this.latest.arrival = position
-        this.results.set(kind === "child" ? keys.child(name) : keys.deferred(name), {
-          exit: value,
-          position,
-          hasArrived: true
-        })
+        this.addArrival(entry, position)
         if (kind === "signal" && number === signalSources.raceToReplay) this.racesToReplay.add(keys.deferred(name))
         if (turn !== null) this.allCues.push({ ...turn, sleep: { name, millis } })
         return this.addTurn(keys.deferred(name), turn, position)
@@ -198,6 +198,7 @@ export class History {
         if (this.postponed.has(name)) this.postponed.clear()
         return this.addTurn(name, turn, position)
       case "sleep":
+        this.deadlines.set(keys.deferred(name), entry.at + number)
         if (turn !== null) this.allCues.push({ ...turn, sleep: { name, millis } })
         return void this.started.set(keys.deferred(name), true)
       case "start":
@@ -242,7 +243,7 @@ export class History {
     const start = this.starts.get(key)!
     this.reservedBytes += bytes - start.bytes
     this.starts.set(key, { ...start, bytes })
-    this.results.set(key, { exit: entry.value, position: this.length, hasArrived: false })
+    this.setResult(key, entry.value, this.length)
     this.addTurn(key, entry.turn, this.length)
   }
 
@@ -307,6 +308,23 @@ export class History {
     return this.allCues.filter((cue) => this.isReplayed(cue))
   }
 
+  private setResult(key: string, exit: string, position: number): void {
+    this.results.set(key, { exit, position, hasArrived: false, at: this.latestAt })
+  }
+
+  private addArrival({ at: storedAt, kind, millis, name, number, value }: Entry, position: number): void {
+    const key = kind === "child" ? keys.child(name) : keys.deferred(name)
+    const deadline = this.deadlines.get(key)
+    const at = kind === "signal" && number === signalSources.outside
+      ? storedAt - millis
+      : deadline === undefined
+      ? this.latestAt
+      : Math.min(deadline, storedAt)
+    this.latest.arrival = position
+    this.latestAt = Math.max(this.latestAt, at)
+    this.results.set(key, { exit: value, position, hasArrived: true, at })
+  }
+
   private addPayload({ name, number, value }: Entry): void {
     this.payload = value
     this.hasPresentRules = number > 0
@@ -317,7 +335,7 @@ export class History {
   /** The body waits for such an entry to be stored. That takes a turn, so that a replay lets it go on at the same point. */
   private addMark(key: string, turn: Turn | null, position: number): void {
     if (turn === null || this.results.has(key)) return
-    this.results.set(key, { exit: "", position, hasArrived: false })
+    this.setResult(key, "", position)
     this.addTurn(key, turn, position)
   }
 

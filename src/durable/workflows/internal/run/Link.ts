@@ -135,7 +135,9 @@ export class Link {
     this.isWriting = true
     return Effect.flatMap(line.ask(message), (answer) => {
       if (answer === null) return Effect.sync(() => void (this.isFenced = true))
-      const page = { entries, event: answer.event, length: history.length + entries.length }
+      const { at = 0, event } = answer
+      const stored = entries.map((entry) => ({ ...entry, at }))
+      const page = { entries: stored, event, length: history.length + entries.length }
       return Effect.map(answer.isExact ? this.load(page) : this.catchUp, () => {
         this.isWriting = false
         for (const { onStored } of batch) onStored?.()

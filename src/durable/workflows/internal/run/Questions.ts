@@ -1,5 +1,5 @@
 /** What the fibers of a body wait for, and which of them can go on. */
-import type { Turn } from "../execution/data.js"
+import { isSleep, type Turn } from "../execution/data.js"
 import type { History, Result } from "./History.js"
 import type { Turns } from "./Turns.js"
 
@@ -46,6 +46,11 @@ export class Questions {
       if (questions.some(({ kind }) => kind === "wait") && found.push(key) >= limit) break
     }
     return found
+  }
+
+  /** The keys of the open questions that have a result, and have not got it. */
+  get answerable(): ReadonlyArray<string> {
+    return [...this.ready.free, ...this.ready.unclaimed].filter((one) => this.isOpen(one)).map(({ key }) => key)
   }
 
   add(question: Question): void {
@@ -97,12 +102,15 @@ export class Questions {
     return this.history.results.get(key)! // it is ready
   }
 
-  /** Of several results that are there, the one that has arrived first wins a race. It comes last in these lists. */
+  /** Of several results that are there, the earliest wins a race. It comes last in these lists. */
   private sort(): void {
     if (this.isSorted) return
     this.isSorted = true
     for (const list of Object.values(this.ready)) {
-      list.sort((a, b) => this.resultOf(b).position - this.resultOf(a).position)
+      list.sort((a, b) => {
+        const [first, second] = [this.resultOf(a), this.resultOf(b)]
+        return second.at - first.at || second.position - first.position
+      })
     }
   }
 
@@ -129,12 +137,18 @@ export class Questions {
     return true
   }
 
-  /** Returns the questions for which a turn must be written now, in the order in which their results have arrived. */
+  /**
+   * Returns the questions for which a turn must be written now, the earliest first. Sleeps and other results never come together:
+   * an earlier signal may lead to the wait for a further one, and an earlier deadline may end the wait.
+   */
   takeUnclaimed(isAllowed: Permission): ReadonlyArray<Question> {
     if (this.ready.unclaimed.length === 0) return []
     this.sort()
-    const open = this.ready.unclaimed.filter((one) => this.isOpen(one))
-    this.ready.unclaimed = open.filter((one) => !isAllowed(one, this.resultOf(one)))
-    return open.toReversed().filter((one) => isAllowed(one, this.resultOf(one)) && this.claim(one.key))
+    const open = this.ready.unclaimed.filter((one) => this.isOpen(one) && !this.history.keysWithTurns.has(one.key))
+    const allowed = open.toReversed().filter((one) => isAllowed(one, this.resultOf(one)))
+    const end = allowed.findIndex(({ key }) => isSleep(key) !== isSleep(allowed[0]!.key))
+    const taken = new Set(end < 0 ? allowed : allowed.slice(0, end))
+    this.ready.unclaimed = open.filter((one) => !taken.has(one))
+    return [...taken].filter(({ key }) => this.claim(key))
   }
 }
