@@ -5,6 +5,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type * as Schema from "effect/Schema"
+import type { DurableDeferred } from "effect/workflow/DurableDeferred"
 import type {
   ExecutionDescription,
   ExecutionName,
@@ -32,6 +34,7 @@ import { check as checkDeploy, type CheckOptions } from "./internal/deploys/chec
 import type { CheckReport } from "./internal/deploys/report.js"
 import { type AnyWorkflow, type WorkflowEngine, type WorkflowInstance } from "./internal/effectWorkflows.js"
 import * as methods from "./internal/methods.js"
+import * as requests from "./internal/requests.js"
 import { type Options, settingsOf } from "./internal/settings.js"
 
 /** @since 0.5.0 */
@@ -237,6 +240,17 @@ export const restart = (
  * @category combinators
  */
 export const patched: (name: string) => Effect.Effect<boolean, never, WorkflowInstance> = methods.patched
+
+/**
+ * Declares that late and second signals of a deferred are expected, so that they leave no dead letter. The first one still counts.
+ * Its senders must use the returned deferred.
+ *
+ * @since 0.10.0
+ * @category combinators
+ */
+export const allowExtraSignals: <S extends Schema.Top, E extends Schema.Top>(
+  deferred: DurableDeferred<S, E>
+) => DurableDeferred<S, E> = requests.allowExtraSignals
 
 export type { CheckOptions } from "./internal/deploys/check.js"
 export type { CheckReport } from "./internal/deploys/report.js"

@@ -16,6 +16,7 @@ import {
   poll,
   race,
   signal,
+  signalOf,
   sleep,
   start,
   stateOf,
@@ -215,15 +216,20 @@ story("the check names the unfinished activities that have called actors", funct
   ])
 })
 
-story("the check names the signals that wait unread", function*(office) {
+story("a release is safe for an unread signal only if it names its deferred", function*(office) {
   const inner = office.step("inner", wait("inner"))
   const layer = Job.toLayer(() => Effect.map(Effect.all([wait("first"), inner, wait("go"), wait("paid")]), String))
   const a = yield* opened(office, layer, ["a", "b"])
   yield* a.run(Effect.forEach(["paid", "first", "inner"], (name) => signal(name)))
   yield* Effect.sleep(5_000)
-  expect((yield* checked(office, layer)).message.split("\n")).toEqual([
+  for (const deferreds of [undefined, [signalOf("payment received")]]) {
+    expect(yield* checked(office, layer, { deferreds })).toMatchObject({
+      _tag: "Incomplete",
+      findings: [{ kind: "unchecked", cause: expect.stringMatching(/has not read the signal "paid"/) }]
+    })
+  }
+  expect((yield* checked(office, layer, { deferreds: [signalOf("paid")] })).message.split("\n")).toEqual([
     "Safe: 2 open, 2 passed, 0 blocked, 0 diverted, 0 unchecked",
-    expect.stringMatching(/must still wait for each under that name/),
     `the signal "paid" of Job: 1 unread`,
     "version 1 of Job: 2 open"
   ])

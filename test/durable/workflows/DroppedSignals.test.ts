@@ -1,13 +1,13 @@
 /** A signal from outside that has no effect becomes a dead letter, unless it only repeats one that the execution knows. */
 import { Effect } from "effect"
-import { Workflow } from "effect/workflow"
+import { DurableDeferred, Workflow } from "effect/workflow"
 import { DurableActor, DurableActors } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { actorIdOf } from "synod/durable/workflows/internal/execution/data"
 import { Execution } from "synod/durable/workflows/internal/execution/declaration"
 import { expect } from "vitest"
 import { deadLetters, range } from "../actors/stage.js"
-import { finish, Job, race, signal, sleep, start, stateOf, story, wait } from "./office.js"
+import { finish, Job, race, signal, signalOf, sleep, start, stateOf, story, wait } from "./office.js"
 
 /** Returns the messages of the dead letters, each with its cause. */
 const dropped = Effect.map(deadLetters, (all) => all.map(({ cause, json }) => ({ ...JSON.parse(json), cause })))
@@ -29,6 +29,20 @@ story("a second signal with another value becomes one dead letter, and the first
   yield* a.run(Effect.all([signal("paid", "pending"), signal("paid", "paid")]))
   expect(yield* a.run(dropped)).toMatchObject(letters)
 })
+
+story(
+  "a deferred that allows extra signals leaves no dead letter of a second, unread or late one",
+  function*({ host }) {
+    const send = (name, value) => {
+      const deferred = ActorWorkflows.allowExtraSignals(signalOf(name))
+      const token = DurableDeferred.tokenFromPayload(deferred, { workflow: Job, payload: { id: "a" } })
+      return Effect.flatMap(token, (token) => DurableDeferred.succeed(deferred, { token, value }))
+    }
+    const a = yield* host("a", Job.toLayer(() => wait("vote")))
+    yield* a.run(Effect.all([send("vote", "yes"), send("vote", "no"), send("unread", "")]))
+    expect(yield* a.run(Effect.all([finish(), send("late", ""), dropped]))).toEqual(["yes", undefined, []])
+  }
+)
 
 story("the repetition of a signal stays silent after many others", function*({ host }) {
   const names = range(20).map(String)

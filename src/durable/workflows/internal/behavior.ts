@@ -14,8 +14,16 @@ import { addAliases, moved, routed, routedStart } from "./effect3/routing.js"
 import { WorkflowEngine } from "./effectWorkflows.js"
 import { CurrentEngine, Engine } from "./Engine.js"
 import { type State, typeName, workflowIn } from "./execution/data.js"
-import { type Cascade, elsewhere, Execution, type Look, type Summary } from "./execution/declaration.js"
-import { dropAgain } from "./execution/dropped.js"
+import {
+  type Cascade,
+  elsewhere,
+  Execution,
+  type Look,
+  type RefusedStart,
+  Start,
+  type Summary
+} from "./execution/declaration.js"
+import { keepLetter } from "./execution/dropped.js"
 import * as handlers from "./execution/handlers.js"
 import * as repairs from "./execution/repairs.js"
 import { type Self, Step } from "./execution/Step.js"
@@ -103,7 +111,12 @@ const handlersOf = (self: Self) => {
     Fire: silent(handlers.fire),
     Expire: silent(handlers.expire),
     Unclaimed: silent(handlers.unclaimed),
-    Dropped: silent(dropAgain),
+    Dropped: silent(keepLetter),
+    CutOff: silent(keepLetter),
+    RefusedStart: silent((step, { _tag, ...fields }: RefusedStart) => {
+      const started = start(step, new Start(fields))
+      return isPending(started) ? Effect.asVoid(started) : undefined
+    }),
     Tidy: silent(handlers.tidy),
     Cascade: silent((step, message: Cascade) => step.cascade(message)),
     Quarantined: silent(handlers.quarantined)

@@ -5,9 +5,10 @@ import * as Standstill from "../../../time/Standstill.js"
 import { type Target, targetOf } from "../../actors/internal/calls/calls.js"
 import { type AnyWorkflow, CaptureDefects } from "./effectWorkflows.js"
 import type { Engine } from "./Engine.js"
-import { causeIn, keepsFailing } from "./execution/data.js"
+import { causeIn } from "./execution/data.js"
 import { Execution } from "./execution/declaration.js"
 import { stateHere } from "./neighbours.js"
+import { isOfRetries } from "./storedSentences.js"
 
 const holding = new WeakMap<AnyWorkflow, AnyWorkflow>()
 
@@ -32,6 +33,6 @@ export const unlessHeld = <A>({ ground }: Engine, actorId: string, wait: Effect.
 
 const heldFor = (target: Target): string | undefined => {
   const state = stateHere(target)
-  const isHeld = state?.status === "running" && state.trouble?.text.includes(keepsFailing) === false
+  const isHeld = state?.status === "running" && state.trouble !== undefined && !isOfRetries(state.trouble)
   return isHeld ? causeIn(state) : undefined
 }

@@ -31,12 +31,11 @@ import type { Engine } from "./Engine.js"
 import { actorIdOf, hasEnded, keys, queuePrefix } from "./execution/data.js"
 import { Execution, Interrupt, Look, Resume, type Start, type Summary } from "./execution/declaration.js"
 import { keyIn } from "./execution/ids.js"
-import { refusedStart } from "./execution/letters.js"
 import { decodeResult, exitOf } from "./exits.js"
 import { unlessHeld } from "./heldDefects.js"
 import { resultOfItem } from "./items.js"
 import { awaitEndHere } from "./neighbours.js"
-import { isSamePayload, otherPayloadOf } from "./payloads.js"
+import { isSamePayload, refusalOfStart } from "./payloads.js"
 import { checked, idOf, refusedSignal, signalOf, startOf } from "./requests.js"
 import { activity } from "./run/activities.js"
 import { keyless } from "./run/calls.js"
@@ -159,7 +158,7 @@ const inTransactionOr = <A>(
 const startDirectly = (engine: Engine, workflow: AnyWorkflow, actorId: string, request: Start) =>
   Effect.tap(ask(engine, actorId, request), ({ firstPayload }) => {
     if (firstPayload === undefined) return Effect.void
-    const cause = refusedStart + otherPayloadOf(subjectOf(actorId, keyIn(actorId, request.payload)), "idempotency key")
+    const cause = refusalOfStart(subjectOf(actorId, keyIn(actorId, request.payload)))
     return Effect.flatMap(
       isSamePayload(workflow.payloadSchema, JSON.parse(request.payload), firstPayload),
       (isSame) => isSame ? Effect.void : Effect.die(new Error(cause))

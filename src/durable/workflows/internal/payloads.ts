@@ -98,3 +98,6 @@ const without = (json: unknown, [name, ...rest]: Path): unknown => {
 export const otherPayloadOf = (subject: string, key: "idempotency key" | "id"): string =>
   `${subject} already has another payload. If this is new work, give it another ${key}. If it is a repetition, keep ` +
   "changing values such as the time out of the payload"
+
+export const refusalOfStart = (subject: string): string =>
+  `a start was refused, because ${otherPayloadOf(subject, "idempotency key")}`

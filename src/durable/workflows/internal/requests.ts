@@ -1,5 +1,7 @@
 /** The messages by which a caller starts an execution and sends it a signal. What cannot be stored is a defect of that caller. */
 import * as Effect from "effect/Effect"
+import type * as Schema from "effect/Schema"
+import type { DurableDeferred } from "effect/workflow/DurableDeferred"
 import { briefOf } from "../../actors/internal/errors.js"
 import { type Detail, details } from "./defects.js"
 import { type AnyDeferred, type AnyWorkflow, checkExit, type Methods } from "./effectWorkflows.js"
@@ -31,6 +33,15 @@ export const startOf = (workflow: AnyWorkflow, executionId: string, payload: obj
 export const refusedSignal = (actorId: string, name: string, reason: string): Effect.Effect<never> =>
   Effect.die(new Error(`the execution ${actorId} has not got the signal ${name}, because ${reason}`))
 
+const extra = Symbol.for("synod/ActorWorkflows/allowExtraSignals")
+
+export const allowExtraSignals = <S extends Schema.Top, E extends Schema.Top>(
+  deferred: DurableDeferred<S, E>
+): DurableDeferred<S, E> =>
+  Object.assign({ [extra]: true }, deferred, {
+    withActivityAttempt: Effect.map(deferred.withActivityAttempt, allowExtraSignals)
+  })
+
 /** `exit` is encoded. Without its `deferred`, it is not checked against the Schemas. */
 export const signalOf = (
   { deferredName, executionId, exit, workflowName }: Parameters<Methods["deferredDone"]>[0],
@@ -47,7 +58,8 @@ export const signalOf = (
   })
   const message = Effect.matchCauseEffect(storable, {
     onFailure: (cause) => refusedSignal(actorId, name, `it cannot be stored as JSON: ${briefOf(cause)}`),
-    onSuccess: (text) => Effect.succeed(new Signal({ name, exit: text }))
+    onSuccess: (text) =>
+      Effect.succeed(new Signal({ name, exit: text, ...deferred && extra in deferred && { mayBeExtra: true } }))
   })
   return { actorId, message }
 }

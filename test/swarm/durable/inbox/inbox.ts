@@ -23,7 +23,6 @@ import * as ActorArchive from "../../../../src/durable/actors/ActorArchive.js"
 import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
 import { OperationRefused } from "../../../../src/durable/actors/internal/errors.js"
 import * as ActorWorkflows from "../../../../src/durable/workflows/ActorWorkflows.js"
-import { droppedSignal } from "../../../../src/durable/workflows/internal/execution/letters.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import type { Draws } from "../../Draws.js"
 import type { Observations } from "../../Observations.js"
@@ -306,7 +305,9 @@ class Trial implements Load {
     const letters = store.rowsOf("dead_letters").map(([, value]) => Buffer.from(value).toString())
       // these two kinds are paid for after their interruption, so that signal has no effect
       .filter((text) =>
-        !["cancellation", "interruption"].some((one) => text.includes(`${droppedSignal}the execution ${one}/`))
+        !["cancellation", "interruption"].some((one) =>
+          text.includes(`a signal had no effect, because the execution ${one}/`)
+        )
       )
     const dead = letters.flatMap((text) => orders.all.find(({ rows }) => text.includes(rows[0]!))?.id ?? [])
     if (dead.length < letters.length) yield ["work ends", `a dead letter is among ${JSON.stringify(letters)}`]

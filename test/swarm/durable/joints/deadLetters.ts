@@ -16,9 +16,9 @@ const list = (run: Run, repeats = 0) =>
     const judge = run.history.look()
     const listing = Effect.retry(Stream.runCollect(DurableActors.deadLetters), { times: repeats })
     const all = Effect.orElseSucceed(listing, () => [])
-    // the feature `workflows` judges those of dropped signals, which no retry removes
+    // the feature `workflows` judges those of dropped signals and interrupted activities, which no retry removes
     const letters = [...Option.getOrElse(yield* run.fleet.at(caller, () => all), () => [])]
-      .filter(({ tag }) => tag !== "Dropped")
+      .filter(({ tag }) => tag !== "Dropped" && tag !== "CutOff")
     judgePlaces(run, letters)
     return { judge, letters }
   })

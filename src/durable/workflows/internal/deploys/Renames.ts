@@ -4,7 +4,8 @@
  */
 import * as Effect from "effect/Effect"
 import { type Move, moved, type Moves } from "../driver/Moves.js"
-import { describeKey, divergence, isSignal } from "../execution/data.js"
+import { describeKey, isSignal } from "../execution/data.js"
+import { divergence } from "../run/divergences.js"
 
 export class Renames {
   /** The signals for which the last run has waited, and this one has not. */
@@ -39,10 +40,10 @@ export class Renames {
     // a concurrent branch may still ask for it
     const left = mode.patience(engine.settings.replayTimeout) - moves.quietMillis
     if (left > 0) return moves.pause(left)
-    const cause = `${divergence}wait for ${describeKey(missing)}, but the body now waits for ${describeKey(other)} ` +
+    const cause = `wait for ${describeKey(missing)}, but the body now waits for ${describeKey(other)} ` +
       "instead. Deploy the code that it has started with, and make the change with a version or a patch. After a " +
       "resume with force it waits for the new name, and ignores a signal that has the old one"
-    return keepWaits(Effect.suspend(() => moves.block(cause)))
+    return keepWaits(Effect.suspend(() => moves.block(divergence(cause))))
   }
 
   /** True if something has happened that may have ended the old waits. */

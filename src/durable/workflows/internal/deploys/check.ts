@@ -14,7 +14,7 @@ import { assertKnown } from "../../../actors/internal/stores/options.js"
 import type { ActorStoreError } from "../../../actors/internal/stores/types.js"
 import { absenceOf } from "../attempt.js"
 import { CurrentEngine, type Engine } from "../Engine.js"
-import { keys, type State, workflowIn } from "../execution/data.js"
+import { keys, quote, type State, workflowIn } from "../execution/data.js"
 import { isOutsideSignal } from "../operations/retry.js"
 import { type Objection, Replay } from "./replay.js"
 import { type CheckReport, Tally } from "./report.js"
@@ -33,10 +33,15 @@ export interface CheckOptions {
   readonly maxReplays?: number | undefined
   /** Maximum number of executions that the report names for each kind of finding. Defaults to 20. */
   readonly maxFindings?: number | undefined
+  /**
+   * The deferreds of this release whose signals may be stored and unread. An execution with another such signal is unchecked,
+   * because no replay reaches its wait, which may have got another name.
+   */
+  readonly deferreds?: ReadonlyArray<{ readonly name: string }> | undefined
 }
 
 const defaults = { timeout: 300_000, concurrency: 16, maxReplays: 100_000, maxFindings: 20 }
-type Limits = Readonly<typeof defaults>
+type Limits = Readonly<typeof defaults> & { readonly deferreds: ReadonlySet<string> }
 
 /** A body that cannot be interrupted holds the report back only for this time. */
 const stopMillis = 1_000
@@ -45,11 +50,17 @@ const stopMillis = 1_000
 const unusedGap = "no host has ever served this store, so it may be a new one that a mistyped database, schema or " +
   "folder has created. Check the settings of the store"
 
+const mayBeRenamed = (signal: string): Objection => ({
+  kind: "unchecked",
+  cause: `it has not read the signal ${quote(signal)}, and would wait forever if that deferred was renamed. If this ` +
+    "release has it, pass it to the check in `deferreds`. Otherwise make the change with a version or a patch"
+})
+
 const limitsOf = (options: CheckOptions): Limits => {
-  const limits = { ...defaults }
+  const limits = { ...defaults, deferreds: new Set(options.deferreds?.map(({ name }) => name)) }
   assertKnown("the check of workflows", options, Object.keys(limits))
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined) continue
+    if (value === undefined || name === "deferreds") continue
     const isDuration = name === "timeout"
     const number: unknown = isDuration ? clampedMillis(value) : value
     if (typeof number !== "number" || !(number >= 1) || !(isDuration || Number.isSafeInteger(number))) {
@@ -103,10 +114,11 @@ class Check {
         (yield* replay.with(engine.find(workflow, stored.state.version)!))
       for (const [patch, applies] of replay.link.history.patches) if (!applies) tally.patches.add({ workflow, patch })
       for (const activity of replay.unfinishedCallers) tally.activities.add({ workflow, activity })
-      for (const { name } of stored.entries.filter(isOutsideSignal)) {
-        if (!replay.link.history.received.has(keys.deferred(name))) tally.signals.add({ workflow, signal: name })
-      }
-      end(objection)
+      const unread = stored.entries.filter(isOutsideSignal).map(({ name }) => name)
+        .filter((name) => !replay.link.history.received.has(keys.deferred(name)))
+      for (const signal of unread) tally.signals.add({ workflow, signal })
+      const unknown = unread.find((name) => !this.limits.deferreds.has(name))
+      end(objection ?? (unknown === undefined ? undefined : mayBeRenamed(unknown)))
     }).pipe(
       Effect.catchDefect((error) =>
         Effect.sync(() => end({ kind: "unchecked", cause: `it cannot be read: ${briefOf(error)}` }))

@@ -11,7 +11,16 @@ import { Origin } from "../../../actors/internal/step/Origin.js"
 import { Driver } from "../driver/Driver.js"
 import { oldIdsOf } from "../effect3/OldIds.js"
 import type { Engine, Registration } from "../Engine.js"
-import { anyKey, describeKey, type Entry, executionIdIn, isSleep, type State, typeName } from "../execution/data.js"
+import {
+  anyKey,
+  type BlockReason,
+  describeKey,
+  type Entry,
+  executionIdIn,
+  isSleep,
+  type State,
+  typeName
+} from "../execution/data.js"
 import { Block, Interrupt, Read, Rest, Resume, Signal, Write } from "../execution/declaration.js"
 import { Body } from "../run/Body.js"
 import { type Line, Link } from "../run/Link.js"
@@ -24,6 +33,7 @@ import { maxValueBytesOf } from "../settings.js"
 export interface Objection {
   readonly kind: "blocked" | "diverted" | "unchecked"
   readonly cause: string
+  readonly reason?: BlockReason | undefined
 }
 
 export interface Stored {
@@ -154,7 +164,7 @@ export class Replay implements Line {
     this.current = { run, body }
     return Effect.map(new Driver(run, body).drive, (verdict): Objection | undefined => {
       if (this.objection !== undefined) return this.objection
-      if (verdict._tag === "Block") return { kind: "blocked", cause: verdict.cause }
+      if (verdict._tag === "Block") return { kind: "blocked", cause: verdict.cause, reason: verdict.reason }
       if (run.turns.isReplaying) return { kind: "unchecked", cause: "its body suspends before the end of its history" }
       return link.history.ending === undefined
         ? undefined

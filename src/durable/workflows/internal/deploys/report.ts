@@ -8,7 +8,7 @@ import type { Objection } from "./replay.js"
  */
 export interface CheckReport {
   /**
-   * - `Safe`: each open execution was replayed, and can continue with this release. See `activities` and `signals` for conditions.
+   * - `Safe`: each open execution was replayed, and can continue with this release. See `activities` for a condition.
    * - `Unsafe`: a version is missing, or an execution would be blocked or diverted.
    * - `Incomplete`: nothing of that was found, but some executions were not checked, or the store is new.
    */
@@ -34,10 +34,7 @@ export interface CheckReport {
    * changed is refused with `KeyReused`. The check runs no activity, so it cannot see that.
    */
   readonly activities: ReadonlyArray<{ readonly workflow: string; readonly activity: string; readonly open: number }>
-  /**
-   * The signals that open executions hold, and have not read. The check cannot see whether the code that they have still to reach
-   * waits for these names.
-   */
+  /** The signals that open executions hold, and have not read. */
   readonly signals: ReadonlyArray<{ readonly workflow: string; readonly signal: string; readonly open: number }>
   /** The first `maxFindings` executions of each kind that have not passed. */
   readonly findings: ReadonlyArray<{
@@ -57,9 +54,6 @@ const kinds = ["blocked", "diverted", "unchecked"] as const
 
 const condition = "the activities below will run again, and must send the same messages as before. A message with " +
   "other content is refused with KeyReused. The check cannot see that"
-
-const conditionOfSignals = "the signals below are stored and unread, so this release must still wait for each under " +
-  "that name. The check cannot see that"
 
 /** Counts the open executions for each value of some fields. */
 class Counts<A extends { readonly open: number }> {
@@ -93,7 +87,12 @@ export class Tally {
   add(actorId: string, objection: Objection | undefined): void {
     const count = ++this.counts[objection?.kind ?? "passed"]
     if (objection === undefined || count > this.maxFindings) return
-    this.findings.push({ ...objection, workflow: workflowIn(actorId), executionId: executionIdIn(actorId) })
+    this.findings.push({
+      kind: objection.kind,
+      cause: objection.cause,
+      workflow: workflowIn(actorId),
+      executionId: executionIdIn(actorId)
+    })
   }
 
   get report(): CheckReport {
@@ -113,7 +112,6 @@ export class Tally {
       ...activities.map(({ activity, open, workflow }) =>
         `the activity ${JSON.stringify(activity)} of ${workflow}: ${open} unfinished after calls of actors`
       ),
-      ...signals.length > 0 ? [conditionOfSignals] : [],
       ...signals.map(({ open, signal, workflow }) =>
         `the signal ${JSON.stringify(signal)} of ${workflow}: ${open} unread`
       ),

@@ -6,7 +6,7 @@
 import * as Effect from "effect/Effect"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { Renames } from "../deploys/Renames.js"
-import { describeKey, isSleep, keepsFailing, keys } from "../execution/data.js"
+import { describeKey, isSleep, keys } from "../execution/data.js"
 import type { Body } from "../run/Body.js"
 import { noteWritten } from "../run/divergences.js"
 import { invariant, type Verdict } from "../run/phases.js"
@@ -115,8 +115,8 @@ export class Driver {
     const { history: { length }, reports: { failing } } = this.run
     if (failing === undefined || this.troubledAt === length) return undefined
     this.troubledAt = length
-    const text = `${describeKey(keys.activity(failing.name, 1))}${keepsFailing}${failing.error}`
-    return this.moves.report(text, failing.name.slice(0, 200))
+    const text = `${describeKey(keys.activity(failing.name, 1))} keeps failing: ${failing.error}`
+    return this.moves.report({ text, failing: failing.name.slice(0, 200), isRetry: true })
   }
 
   /** The move of a run in which no fiber can go on. */

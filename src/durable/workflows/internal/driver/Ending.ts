@@ -56,12 +56,12 @@ export class Ending {
   /** Ends the run without an outcome, and tells the actor why. */
   halt(stop: Stop): Move {
     const { moves, moves: { run: { firstLength, history: { latest }, reports } } } = this
-    if (stop._tag === "Block") return moves.block(stop.cause)
+    if (stop._tag === "Block") return moves.block(stop)
     if (stop._tag === "Again") return Effect.succeed(stop)
     if (this.forgetTime()) return moves.write()
     if (stop._tag === "Crash") {
       const text = `it has died of a defect, and is tried again: ${briefOf(stop.cause)}`
-      return Effect.as(moves.report(text, reports.failed), stop)
+      return Effect.as(moves.report({ text, failing: reports.failed, isRetry: false }), stop)
     }
     const { failure } = stop
     // what would wake it has already come
@@ -76,7 +76,7 @@ export class Ending {
   /** Ends the check of a deploy. Its `Line` refuses the rest until it has seen enough of the body. */
   endDryRun(): Move {
     const { moves, moves: { run: { stop }, waits } } = this
-    if (stop?._tag === "Block") return moves.block(stop.cause)
+    if (stop?._tag === "Block") return moves.block(stop)
     return moves.rest({ status: "waiting", waits, failure: "", leaves: true }, done)
   }
 

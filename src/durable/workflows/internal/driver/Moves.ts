@@ -129,17 +129,17 @@ export class Moves {
   }
 
   /** Ends the run, and leaves the execution blocked until its code changes or an operator resumes it. */
-  block(cause: string): Move {
+  block({ cause, reason }: Pick<Block, "cause" | "reason">): Move {
     const { hasLostWork, setup: { link } } = this.run
-    const blocked = Effect.succeed<Verdict>({ _tag: "Block", cause })
-    const answer = link.line.ask(new Block({ run: link.run, cause, isActive: hasLostWork }))
+    const blocked = Effect.succeed<Verdict>({ _tag: "Block", cause, reason })
+    const answer = link.line.ask(new Block({ run: link.run, cause, reason, isActive: hasLostWork }))
     return Effect.flatMap(answer, (isAccepted) => isAccepted === null ? fenced : blocked)
   }
 
   /** Stores why a running execution gets no further. */
-  report(text: string, failing: string | undefined): Effect.Effect<void> {
+  report(fields: Pick<Troubled, "failing" | "isRetry" | "text">): Effect.Effect<void> {
     const { isEnding, mode, setup: { isDry, link } } = this.run
-    const message = mode.forOperators(new Troubled({ run: link.run, text, isInCompensation: isEnding, failing }))
+    const message = mode.forOperators(new Troubled({ ...fields, run: link.run, isInCompensation: isEnding }))
     return message === undefined || isDry === true ? Effect.void : Effect.asVoid(link.line.ask(message))
   }
 }

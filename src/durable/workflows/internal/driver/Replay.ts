@@ -8,7 +8,7 @@
 import * as Effect from "effect/Effect"
 import { briefOf } from "../../../actors/internal/errors.js"
 import { describeKey, entryOf } from "../execution/data.js"
-import { causeOf } from "../run/divergences.js"
+import { causeOf, divergence } from "../run/divergences.js"
 import type { Cue, Trace } from "../run/History.js"
 import type { Ending } from "./Ending.js"
 import { type Move, moved, type Moves } from "./Moves.js"
@@ -101,7 +101,7 @@ export class Replay {
     const { body, run, run: { history, questions, setup: { link }, starts, turns } } = this.moves
     const later = [...questions.held].filter(({ turn }) => turn !== null && turn.asked >= asked)
     if (occurrence !== undefined && starts.adopt(key, later)) return this.remedy(() => {})
-    if (!history.maySkip) return this.moves.block(causeOf(run, body.registration, missing, what))
+    if (!history.maySkip) return this.moves.block(divergence(causeOf(run, body.registration, missing, what)))
     return this.remedy(() => {
       link.add(entryOf("skip", { number: asked }))
       for (const name of turns.leaveAside(asked)) {

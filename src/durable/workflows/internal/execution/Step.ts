@@ -174,6 +174,7 @@ export class Step {
     this.self.run(new Run({ job: run + 1, version, edition, heldFor }), { name: "run" })
     const status = heldFor === null ? "running" : "blocked"
     this.set({ job: run + 1, run: run + 1, status, detail: heldFor ?? "", failure: "" })
+    if (heldFor !== null) this.set({ blockReason: { kind: "other" } })
     if (this.state.isRetrying === true) this.set({ isRetrying: false })
     if (this.state.failureKind !== undefined) this.set({ failureKind: undefined })
   }

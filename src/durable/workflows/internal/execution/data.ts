@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import { Progress } from "../effect3/messages.js"
+import { isOfRetries } from "../storedSentences.js"
 
 const { Boolean: Flag, Int, Number: Num, String: Text } = Schema
 
@@ -134,7 +135,8 @@ export const FailureKind = Schema.Literals(["error", "defect"])
  * | `ending` | `withChildren`, if its open children must end first | 1 if it was interrupted | the exit for which compensations run |
  * | `result` | | | an exit |
  *
- * A `cut` without a name does nothing in a replay. Repairs use it with `aside` or `repair`.
+ * A `cut` without a name does nothing in a replay. Repairs use it with `aside` or `repair`. Without those, its value is an activity
+ * that was interrupted after it has called actors.
  */
 export const Entry = Schema.Struct({
   kind: Kind,
@@ -163,8 +165,12 @@ export const forces = { none: 0, repeatCalls: 1, skipHistory: 2 } as const
 /** The value of a `resume` that was part of a repair of many. */
 export const resumeMark = "many"
 
-/** Begins the cause of a block for code that does not follow its history. */
-export const divergence = "its history has the "
+/** Why an execution is blocked: its code does not follow its history, or the result under `key` does not fit its Schema. */
+export const BlockReason = Schema.Struct({
+  kind: Schema.Literals(["divergence", "misfit", "other"]),
+  key: Schema.optional(Text)
+})
+export type BlockReason = typeof BlockReason.Type
 
 /** The name of an `ending` that interrupts the open children, and waits for their end. */
 export const withChildren = "children"
@@ -293,14 +299,18 @@ export const State = Schema.Struct({
   heard: Schema.optional(Schema.Array(Text)),
   /** Signals from outside that the body has not read: the hash of each key, and the position of its entry. */
   unread: Schema.optional(Schema.Array(Schema.Struct({ hash: Text, position: Int }))),
+  /** The latest activities that were interrupted after their calls, and the keys of their dead letters. */
+  cutOff: Schema.optional(Schema.Array(Schema.Struct({ activity: Text, letter: Text }))),
   /** It applies while the status is `failed` or `suspended`. */
   failureKind: Schema.optional(FailureKind),
   /** True if a compensation has failed, until an operator retries or dismisses it. Its retention waits for that. */
   needsAttention: Schema.optional(Flag),
   /** It applies while the status is `waiting`: the wait lies between the attempts of an activity that keeps failing. */
   isRetrying: Schema.optional(Flag),
-  /** Why its runs get no further, until one of them does. */
-  trouble: Schema.optional(Schema.Struct({ text: Text, isInCompensation: Flag })),
+  /** Why its runs get no further, until one of them does. With `isRetry` an activity keeps failing, and otherwise it is a defect. */
+  trouble: Schema.optional(Schema.Struct({ text: Text, isInCompensation: Flag, isRetry: Schema.optional(Flag) })),
+  /** It applies while the status is `blocked`. */
+  blockReason: Schema.optional(BlockReason),
   /** The activity that has failed without a result. It applies while the execution is suspended, or has a `trouble`. */
   failing: Schema.optional(Text),
   /** When its last trouble or failure began, and the label of that host's release. */
@@ -344,9 +354,6 @@ export const categoryOf = (state: State): string => {
   return status === "waiting" && (isRetrying === true || itemTroubleOf(state) !== undefined) ? "retries" : status
 }
 
-/** Joins an activity and its error in the `trouble` of a state. Any other such trouble is a defect. */
-export const keepsFailing = " keeps failing: "
-
 /**
  * Returns why an operator may care for an execution. Unlike the category, it includes the running ones that get no further, as
  * after a defect. `failed` stands for a declared error.
@@ -361,7 +368,7 @@ export const troubleOf = (state: State) => {
   }
   if (status === "failed") return categoryOf(state) as "compensation" | "defect" | "failed" // those of this status
   if (status !== "running" || trouble === undefined) return undefined
-  return trouble.text.includes(keepsFailing) ? "retries" : trouble.isInCompensation ? "compensation" : "defect"
+  return isOfRetries(trouble) ? "retries" : trouble.isInCompensation ? "compensation" : "defect"
 }
 
 export const maxToldParents = 16

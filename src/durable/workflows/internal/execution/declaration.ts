@@ -7,6 +7,7 @@ import * as aliases from "../effect3/messages.js"
 import * as permits from "../permits/messages.js"
 import {
   awaitedSince,
+  BlockReason,
   categoryOf,
   Compensation,
   endings,
@@ -49,10 +50,9 @@ export type Page = typeof Page.Type
 const via = Schema.optional(Text)
 
 /** `parent` is the id of an actor that gets the result. `edition` is the version of Effect that has encoded the payload. */
-export class Start extends Request("Start", {
-  payload: { version: Int, edition: Int, payload: Text, parent: Schema.NullOr(Text), via },
-  success: Summary
-}) {}
+const start = { version: Int, edition: Int, payload: Text, parent: Schema.NullOr(Text), via }
+
+export class Start extends Request("Start", { payload: start, success: Summary }) {}
 export class Look extends Request("Look", { success: Summary }) {}
 export class Read extends Request("Read", { payload: { from: Int }, success: Page }) {}
 /** The refusal of a signal that must go to another actor. */
@@ -60,7 +60,13 @@ export const elsewhere = "its execution may have another id"
 
 /** Answers with the reason of a refusal. The relay of the SQL inbox sets `committedAt`, as a time of day at its host. */
 export class Signal extends Request("Signal", {
-  payload: { name: Text, exit: Text, edition: Schema.optional(Int), committedAt: Schema.optional(Num) },
+  payload: {
+    name: Text,
+    exit: Text,
+    edition: Schema.optional(Int),
+    committedAt: Schema.optional(Num),
+    mayBeExtra: Schema.optional(Flag)
+  },
   success: Schema.NullOr(Text)
 }) {}
 /** These three answer with the status that they have found. A `parent` sends the first two for its own end. */
@@ -153,11 +159,12 @@ export class Rest extends Request("Rest", {
   },
   success: Schema.NullOr(Flag)
 }) {}
-export class Block
-  extends Request("Block", { payload: { run: Int, cause: Text, isActive: Flag }, success: Schema.NullOr(Flag) })
-{}
+export class Block extends Request("Block", {
+  payload: { run: Int, cause: Text, isActive: Flag, reason: Schema.optional(BlockReason) },
+  success: Schema.NullOr(Flag)
+}) {}
 export class Troubled extends Request("Troubled", {
-  payload: { run: Int, text: Text, isInCompensation: Flag, failing },
+  payload: { run: Int, text: Text, isInCompensation: Flag, failing, isRetry: Schema.optional(Flag) },
   success: Schema.NullOr(Flag)
 }) {}
 export class End extends Request("End", {
@@ -184,6 +191,10 @@ export class Unclaimed extends Message("Unclaimed") {}
 export class Dropped
   extends Message("Dropped", { name: Text, exit: Text, first: Schema.optional(Text), cause: Text })
 {}
+/** The message in the dead letter of an activity that was interrupted after its calls. */
+export class CutOff extends Message("CutOff", { activity: Text, cause: Text }) {}
+/** The message in the dead letter of a start whose key has another payload. Its retry sends that start again. */
+export class RefusedStart extends Message("RefusedStart", start) {}
 /** These two continue work that is too much for one step. */
 export class Tidy extends Message("Tidy") {}
 export class Cascade extends Message("Cascade", { after: Text, before: Int, terminates: Flag }) {}
@@ -224,7 +235,7 @@ export const Execution = make(typeName, {
     aliases.AddAliases,
     aliases.Moved
   ],
-  private: [OnEffect4, Fire, Expire, Quarantined, permits.Review, Unclaimed, Dropped],
+  private: [OnEffect4, Fire, Expire, Quarantined, permits.Review, Unclaimed, Dropped, CutOff, RefusedStart],
   jobs: [Run],
   jobOptions: {
     Run: {

@@ -11,8 +11,7 @@ import { mayBeSame, oldFormsOf } from "../effect3/likeness.js"
 import { digestOf } from "../payloads.js"
 import { subjectOf } from "../transitions.js"
 import { keys, quote } from "./data.js"
-import { Dropped, type Signal } from "./declaration.js"
-import { droppedSignal } from "./letters.js"
+import { type CutOff, Dropped, type Signal } from "./declaration.js"
 import type { Step } from "./Step.js"
 
 /** The state and the mark of an execution remember this many of the latest signals. */
@@ -72,7 +71,7 @@ const report = (
   reason: string,
   first?: string
 ) => {
-  const cause = `${droppedSignal}${subjectOf(self.id, state.key)} ${reason}. ${remedy}`
+  const cause = `a signal had no effect, because ${subjectOf(self.id, state.key)} ${reason}. ${remedy}`
   const message = new Dropped({
     name,
     exit: exit.slice(0, maxValueLength),
@@ -122,5 +121,6 @@ export const dropUnread = Effect.fnUntraced(function*(step: Step) {
   }
 })
 
-/** Keeps the dead letter after its retry. The operator would otherwise take the signal for delivered. */
-export const dropAgain = ({ self }: Step, message: Dropped): void => void addDeadLetter(self, message, message.cause)
+/** Keeps a dead letter after its retry. The operator would otherwise take the case for settled. */
+export const keepLetter = ({ self }: Step, message: CutOff | Dropped): void =>
+  void addDeadLetter(self, message, message.cause)

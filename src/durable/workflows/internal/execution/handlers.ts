@@ -11,13 +11,14 @@ import { addDeadLetter } from "../../../actors/internal/step/deadLetters.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
 import { reviewPointer } from "../effect3/routing.js"
-import { defectExit, describeExit, hasDefects, interruptedExit, voidExit } from "../exits.js"
-import { digestOf, isSamePayload, otherPayloadOf } from "../payloads.js"
+import { defectExit, describeExit, hasDefects, interruptedExit, isSuccess, voidExit } from "../exits.js"
+import { digestOf, isSamePayload, refusalOfStart } from "../payloads.js"
+import { blockReasonOf } from "../storedSentences.js"
 import { subjectOf } from "../transitions.js"
+import { onCutOff, onSuccess } from "./cutOff.js"
 import {
   anyKey,
   awaitedSince,
-  divergence,
   edition,
   type Entry,
   entryOf,
@@ -36,11 +37,10 @@ import * as messages from "./declaration.js"
 import { drop, dropUnread, onAccepted, onRead } from "./dropped.js"
 import { offerFirstRun } from "./firstRuns.js"
 import { keyIn, maxKeyLength } from "./ids.js"
-import { refusedStart, unclaimedSignals } from "./letters.js"
 import { purgeCommandOf } from "./marks.js"
 import { type Step, timerName } from "./Step.js"
 
-const { Execution, Fire, Interrupt, Start, Unclaimed } = messages
+const { Execution, Fire, Interrupt, RefusedStart, Start, Unclaimed } = messages
 
 /** A larger failure of a suspended execution is only kept as text, because each step rewrites the state. */
 const maxFailureLength = 2_000
@@ -124,10 +124,10 @@ const otherPayload = Effect.fnUntraced(function*(step: Step, message: messages.S
 /** A parent may not wait for its child, so its start becomes a dead letter too. A crash would hold up the sender's later messages. */
 const refuseStart = (step: Step, message: messages.Start): void => {
   const { self, state } = step
-  const { parent, payload } = message
+  const { edition, parent, payload, version, via } = message
   const subject = subjectOf(self.id, state.key ?? keyIn(self.id, payload))
-  const cause = refusedStart + otherPayloadOf(subject, "idempotency key")
-  addDeadLetter(self, message, cause)
+  const cause = refusalOfStart(subject)
+  addDeadLetter(self, new RefusedStart({ edition, parent, payload, version, via }), cause)
   if (parent !== null) step.sendExit(parent, defectExit(cause))
 }
 
@@ -170,7 +170,7 @@ export const signal = Effect.fnUntraced(function*(step: Step, message: messages.
   const key = keys.deferred(name)
   const entry = entryOf("signal", { name, value: exit, millis: Math.max(0, now - committedAt) })
   // a model check tries each order, so some of its signals are always late
-  const isWatched = step.circumstances.mode.forOperators(isSignal(key)) === true
+  const isWatched = step.circumstances.mode.forOperators(isSignal(key) && message.mayBeExtra !== true) === true
   // the result of an item belongs to an execution that has been deleted, and not to the next one
   if (step.isOver || (isItem(key) && !step.isOpen) || (yield* step.isSettled(key))) {
     if (isWatched) yield* drop(step, message)
@@ -225,10 +225,10 @@ export const terminate = Effect.fnUntraced(function*(step: Step, { parent }: mes
 
 /** The entry reaches a run that is just about to suspend. That run would otherwise miss it. */
 export const resume = (step: Step, { force, seen }: messages.Resume) => {
-  const { detail, job, length, status } = step.state
+  const { job, length, status } = step.state
   if (!step.isOpen || (seen ?? length) !== length) return status
   const isIdle = job === 0 || status === "blocked"
-  const allowed = detail.startsWith(divergence) ? forces.skipHistory : forces.repeatCalls
+  const allowed = blockReasonOf(step.state).kind === "divergence" ? forces.skipHistory : forces.repeatCalls
   const number = force && status === "blocked" ? allowed : forces.none
   const entry = entryOf("resume", { number, value: seen === undefined ? "" : resumeMark })
   if (number !== forces.none || seen !== undefined || (!isIdle && refusalOf(step, 0) === null)) {
@@ -278,7 +278,8 @@ export const expire = (step: Step): Effect.Effect<void> | void => {
 export const unclaimed = (step: Step): void => {
   const { self, state: { status } } = step
   if (status !== "early") return
-  const cause = `${unclaimedSignals}A later start still gets them. To delete them, run ${purgeCommandOf(self.id)}`
+  const cause = "an execution has got signals, and has not started in time (earlySignalLifetime). " +
+    `A later start still gets them. To delete them, run ${purgeCommandOf(self.id)}`
   step.set({ letter: addDeadLetter(self, new Unclaimed(), cause) })
 }
 
@@ -321,6 +322,12 @@ const apply = (step: Step, entry: Entry): Effect.Effect<void> | void => {
       return Effect.map(step.isSettled(keys.deferred(name)), (isSettled) => {
         if (!isSettled) step.settle(keys.deferred(name), entry)
       })
+    case "cut":
+      if (name === "") onCutOff(step, value)
+      return step.append(entry)
+    case "activity":
+      if (isSuccess(value)) onSuccess(step, name)
+      return step.append(entry)
     case "received":
       onRead(step, name)
       return step.append(entry)
@@ -398,19 +405,19 @@ export const rest = (step: Step, message: messages.Rest) => {
   return true
 }
 
-export const troubled = (step: Step, { failing, isInCompensation, run, text }: messages.Troubled) => {
+export const troubled = (step: Step, { failing, isInCompensation, isRetry, run, text }: messages.Troubled) => {
   const { state, state: { trouble } } = step
   if (state.run !== run) return null
   noteFailing(step, failing)
   if (trouble?.text !== text || trouble.isInCompensation !== isInCompensation) {
-    step.set({ trouble: { text, isInCompensation } })
+    step.set({ trouble: { text, isInCompensation, isRetry } })
   }
   return true
 }
 
-export const block = (step: Step, { cause, isActive, run }: messages.Block) => {
+export const block = (step: Step, { cause, isActive, reason = { kind: "other" }, run }: messages.Block) => {
   if (step.state.run !== run) return null
-  step.set({ status: "blocked", detail: cause, isActive })
+  step.set({ status: "blocked", detail: cause, blockReason: reason, isActive })
   step.publish("rest")
   return true
 }

@@ -6,15 +6,22 @@ import * as Effect from "effect/Effect"
 import type { Repair } from "../../../actors/internal/attachments.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { receiverOf } from "../../../actors/internal/operations/guards.js"
+import type { DeadLetterRow } from "../../../actors/internal/rows/records.js"
 import { hasEnded, typeName } from "../execution/data.js"
-import { mayBeDiscarded } from "../execution/letters.js"
+import { isOfRefusedStart } from "../storedSentences.js"
 import { conflict, findStored, nameIn, subjectOf } from "./stored.js"
+
+/** The tags of the dead letters that an execution writes itself. It waits for none of them. */
+const reports = new Set(["CutOff", "Dropped", "RefusedStart", "Unclaimed"])
+
+const isReport = ({ cause, message: { tag } }: DeadLetterRow): boolean =>
+  reports.has(tag) || (tag === "Start" && isOfRefusedStart(cause))
 
 /** Returns why a repair must not be made. */
 const obstacleTo = (node: Node, repair: Repair) =>
   Effect.gen(function*() {
     const actor = repair.action === "discard" ? yield* receiverOf(node, repair.key) : repair
-    if (actor?.type !== typeName || ("cause" in actor && mayBeDiscarded(String(actor.cause)))) return undefined
+    if (actor?.type !== typeName || ("cause" in actor && isReport(actor as DeadLetterRow))) return undefined // only that has a cause
     const name = nameIn(actor.id)
     const subject = subjectOf(name)
     if (repair.action === "discard") {

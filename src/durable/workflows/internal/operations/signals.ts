@@ -9,13 +9,14 @@ import type { SignalInput } from "../../../actors/internal/attachments.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { invalid } from "../../../actors/internal/operations/values.js"
-import { Replay } from "../deploys/replay.js"
+import { type Objection, Replay } from "../deploys/replay.js"
 import { mayBeSame } from "../effect3/likeness.js"
 import { CurrentEngine } from "../Engine.js"
-import { clockPrefix, describeKey, type Entry, entryOf, hasEnded, keys, racePrefix } from "../execution/data.js"
+import { type BlockReason, clockPrefix, type Entry, entryOf, hasEnded, keys, racePrefix } from "../execution/data.js"
 import { Signal } from "../execution/declaration.js"
 import { textOfExit } from "../exits.js"
 import { maxNameLength, maxValueBytesOf } from "../settings.js"
+import { blockReasonOf } from "../storedSentences.js"
 import { amendmentOf } from "./amendments.js"
 import { amend } from "./repairs.js"
 import { ask, conflict, historyOf, type Stored, storedOf, subjectOf } from "./stored.js"
@@ -23,9 +24,9 @@ import { waitOf } from "./timeline.js"
 
 const maxCheckMillis = 5_000
 
-/** True if this cause of a block says that the body cannot read the signal. */
-const isMisfit = (cause: string, name: string): boolean =>
-  cause.startsWith(`the result of ${describeKey(keys.deferred(name))} does not fit`)
+/** True if the body cannot read the signal. */
+const isMisfit = (reason: BlockReason | undefined, name: string): boolean =>
+  reason?.kind === "misfit" && reason.key === keys.deferred(name)
 
 /** Only the body knows the Schema of a deferred. So this replays a history, if the node has the code, and returns what blocks it. */
 const blockOf = ({ state, target: { id: actorId, node: { env } } }: Stored, entries: ReadonlyArray<Entry>) => {
@@ -35,11 +36,11 @@ const blockOf = ({ state, target: { id: actorId, node: { env } } }: Stored, entr
     return new Replay(engine.value, env, { actorId, state: { ...state, status: "running" }, entries }).with(found)
   })
   // a task of the node has the engine, and nothing waits for a body that cannot be interrupted
-  const cause = Microtask.callback<string>((resume) => {
-    const fiber = env.tasks.run(Effect.map(replay, (objection) => resume(Effect.succeed(objection?.cause ?? ""))))
+  const found = Microtask.callback<Objection | undefined>((resume) => {
+    const fiber = env.tasks.run(Effect.map(replay, (objection) => resume(Effect.succeed(objection))))
     return Effect.sync(() => fiber && interrupt(fiber))
   })
-  return Effect.raceFirst(cause, Effect.as(Durations.sleep(maxCheckMillis), ""))
+  return Effect.raceFirst(found, Effect.as(Durations.sleep(maxCheckMillis), undefined))
 }
 
 const exitIn = ({ env }: Node, { isError, json }: SignalInput) =>
@@ -59,14 +60,14 @@ export const signal = Effect.fnUntraced(function*(node: Node, input: ExecutionNa
     )
   }
   const [exit, stored] = [yield* exitIn(node, input), yield* storedOf(node, input)]
-  const { detail, status, waits } = stored.state
+  const { status, waits } = stored.state
   const refuse = (reason: string) =>
     conflict(`${subjectOf(input)} cannot get the signal ${JSON.stringify(name)}: ${reason}`)
   const entries = yield* historyOf(stored)
   const earlier = entries.find((one) => one.kind === "signal" && one.name === name)
   if (earlier?.value === exit) return false
   if (earlier !== undefined && stored.state.edition === 3 && mayBeSame(earlier.value, exit)) return false
-  if (earlier !== undefined && !(status === "blocked" && isMisfit(detail, name))) {
+  if (earlier !== undefined && !(status === "blocked" && isMisfit(blockReasonOf(stored.state), name))) {
     return yield* refuse("it has got that signal with another value, and the first one stays")
   }
   if (hasEnded(status)) return yield* refuse(`it has ended as ${status}`)
@@ -78,8 +79,8 @@ export const signal = Effect.fnUntraced(function*(node: Node, input: ExecutionNa
     return yield* refuse(`${what}. If the name is right, send it with force`)
   }
   const added = [entryOf("signal", { name, value: exit })]
-  const cause = yield* blockOf(stored, [...entries, ...added])
-  if (isMisfit(cause, name)) return yield* invalid(`the signal was not sent, because ${cause}`)
+  const block = yield* blockOf(stored, [...entries, ...added])
+  if (isMisfit(block?.reason, name)) return yield* invalid(`the signal was not sent, because ${block!.cause}`)
   if (earlier === undefined) {
     const refusal = yield* ask(stored, new Signal({ name, exit }))
     return refusal === null || (yield* refuse(refusal))

@@ -55,6 +55,8 @@ export interface Running extends Begun {
   readonly isRepeated: boolean
   /** The position in the history at which it, or the activity around it, has first begun. */
   readonly firstStart: number
+  /** True if an activity inside it has ended, and may have changed an actor. */
+  hasInnerChanges: boolean
   fiber: AnyFiber | undefined
   /** The number of its own activities and waits that are under way. While it has any, it counts as waiting. */
   nested: number

@@ -118,6 +118,13 @@ interface Asked {
   readonly occurrence: string | undefined
   /** The instance of the fiber that asks. */
   readonly instance: Instance
+  /** True if it may have changed an actor. */
+  hasChanged: boolean
+}
+
+/** Tells an operator of changes that nothing will compensate. */
+const reportCutOff = ({ mode, setup: { link } }: Run, { hasChanged, use }: Asked): void => {
+  if (hasChanged) mode.forOperators(link)?.add(entryOf("cut", { value: use.name }))
 }
 
 /** After an interruption, a defect is the result of an activity. One that has come first does not end the retries of compensations. */
@@ -158,6 +165,7 @@ const perform = (
       isSleep: isNap,
       isRepeated: firstStart < run.firstLength,
       firstStart,
+      hasInnerChanges: false,
       fiber: undefined,
       nested: 0,
       concurrent: 0
@@ -221,6 +229,9 @@ const perform = (
       Effect.exit,
       Effect.flatMap((exit) => {
         origin.isEnded = true
+        asked.hasChanged ||= origin.hasUsedKeys || running.hasInnerChanges
+        if (within !== undefined && stored !== undefined) within.hasInnerChanges ||= asked.hasChanged
+        if (isGivenUp() && stored !== undefined) reportCutOff(run, asked)
         run.running.delete(key)
         run.reports.onEnd(running, attempt, ownExit, stored)
         run.wake()
@@ -263,7 +274,9 @@ const ask = (
     )
   }
   const occurrence = run.starts.nextOccurrence(key, turn)
-  const asked: Asked = { key, use, turn, occurrence, instance }
+  // of the calls of a lost run, the history shows only that there were any
+  const hasChanged = run.starts.has({ key, occurrence, turn }) && run.history.pins.has(name)
+  const asked: Asked = { key, use, turn, occurrence, instance, hasChanged }
   const obtain: Effect.Effect<Result> = Effect.flatMap(run.ask(key, "activity", turn, within, occurrence), (result) => {
     if (result !== undefined) return Effect.succeed(result)
     if (wantsTransaction(given) && inboxOf(run.setup.origin.epoch.env) === undefined) {
@@ -285,7 +298,11 @@ const ask = (
   const onInterrupt = (): Effect.Effect<void> => {
     run.uses.end(use, "cut off")
     if (run.postponement.spares(asked)) return run.awaitEnd
-    return run.postponement.isFailureProvisional ? Effect.void : Effect.sync(() => run.cut(key, occurrence))
+    if (run.postponement.isFailureProvisional || run.isAbandoned) return Effect.void
+    return Effect.sync(() => {
+      reportCutOff(run, asked)
+      run.cut(key, occurrence)
+    })
   }
   if (attempt === 1) run.reports.onStep(name)
   const result = Effect.onInterrupt(isClock ? resultOf(scene, key, turn) : obtain, onInterrupt)

@@ -1,8 +1,9 @@
 /** Says why a body does not follow its history. The way forward differs for a rollback, a random value and a change of code. */
 import type { Registration } from "../Engine.js"
-import { describeKey, divergence, keys } from "../execution/data.js"
+import { describeKey, keys } from "../execution/data.js"
 import { patternOf } from "../metrics.js"
 import type { Trace } from "./History.js"
+import type { Stop } from "./phases.js"
 import type { Run } from "./Run.js"
 
 /** For each body, the positions that it has last written in its latest open executions. */
@@ -27,17 +28,20 @@ const change = "the code that it has started with, and make the change with a ve
 const unrecorded = "a random value, Date.now() or other changing data outside of an activity"
 const force = "A resume with force lets it leave its recorded work aside"
 
+/** Returns the block for code that does not follow its history. `text` begins with what that history has. */
+export const divergence = (text: string) =>
+  ({ _tag: "Block", cause: `its history has the ${text}`, reason: { kind: "divergence" } }) satisfies Stop
+
 /** `what` is what the body does in place of the `missing` work. */
 export const causeOf = (run: Run, registration: Registration, missing: Trace, what: string): string => {
   const [{ history, questions, turns }, { key, position }] = [run, missing]
   const fact = `${nounOf(key)}, but the body ${what}`
   const range = written.get(registration)?.get(idOf(run))
   if (range !== undefined && range.from <= position && position < range.to) {
-    return `${divergence}${fact}. This same code has written that history, so the body depends on ${unrecorded}. ` +
+    return `${fact}. This same code has written that history, so the body depends on ${unrecorded}. ` +
       `Move that into an activity. ${force}`
   }
-  const lacks = (patch: string) =>
-    `${divergence}${nounOf(patch)}, which this release lacks. Deploy a release that has it`
+  const lacks = (patch: string) => `${nounOf(patch)}, which this release lacks. Deploy a release that has it`
   if (key.startsWith(keys.patch(""))) return lacks(key)
   const patch = history.turns.findLast((one) =>
     one.position < position && one.key.startsWith(keys.patch("")) && !turns.hasAsked(one.key)
@@ -50,7 +54,7 @@ export const causeOf = (run: Run, registration: Registration, missing: Trace, wh
     one.key !== key && patternOf(describeKey(one.key)) === patternOf(describeKey(key))
   )
   return hasOtherId
-    ? `${divergence}${fact}. Only an id differs, so the body probably uses ${unrecorded}. Move that into an activity. ` +
+    ? `${fact}. Only an id differs, so the body probably uses ${unrecorded}. Move that into an activity. ` +
       `If a release has changed the id, deploy ${change}. ${force}`
-    : `${divergence}${fact}. Deploy ${change}. If the code has not changed, the body depends on ${unrecorded}. ${force}`
+    : `${fact}. Deploy ${change}. If the code has not changed, the body depends on ${unrecorded}. ${force}`
 }

@@ -22,7 +22,6 @@ import {
 import {
   compensations,
   describeKey,
-  divergence,
   entryOf,
   isItem,
   isSignal,
@@ -34,6 +33,7 @@ import {
 } from "../execution/data.js"
 import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit, isSuccess, textOfExit } from "../exits.js"
 import { digestOf } from "../payloads.js"
+import { divergence } from "./divergences.js"
 import type { Result } from "./History.js"
 import { holds, interruptionOf } from "./holding.js"
 import type { Receiver, Run, Scene } from "./Run.js"
@@ -105,7 +105,12 @@ const useOf = (scene: Scene, instance: Instance, given: AnyDeferred): Use | stri
 export const decoded = <A>(run: Run, key: string, decode: () => Effect.Effect<A, unknown>): Effect.Effect<A> =>
   Effect.catchCause(Effect.suspend(decode), (misfit) => {
     const cause = `the result of ${describeKey(key)} does not fit the Schema of this release: ${briefOf(misfit)}`
-    return run.halt({ _tag: "Block", cause, isInterruptible: key.startsWith(keys.deferred("")) })
+    return run.halt({
+      _tag: "Block",
+      cause,
+      reason: { kind: "misfit", key },
+      isInterruptible: key.startsWith(keys.deferred(""))
+    })
   })
 
 export const resultOf = ({ run, within }: Scene, key: string, turn: Turn | null): Effect.Effect<Result> =>
@@ -234,9 +239,9 @@ const store = (scene: Scene, name: string, value: string, given: AnyDeferred | u
     if (stored.exit === value || (given !== undefined && isOldFormOf(given, stored.exit, value))) {
       return Effect.asVoid(resultOf(scene, key, turn))
     }
-    const cause = `${divergence}result of ${describeKey(key)}, but its branches now give another. ` +
+    const cause = `result of ${describeKey(key)}, but its branches now give another. ` +
       "Move what they read into activities"
-    if (!history.maySkip) return run.halt({ _tag: "Block", cause })
+    if (!history.maySkip) return run.halt(divergence(cause))
     return Effect.andThen(run.record(entryOf("skip", { name: key })), run.halt({ _tag: "Again" }))
   }
   const shortage = history.interruption === undefined && history.ending === undefined ? run.shortage : undefined

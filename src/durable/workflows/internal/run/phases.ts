@@ -1,7 +1,7 @@
 /** The phases of a run, and the ways in which it ends. `docs/internals/workflows.md` has the diagram. */
 import type * as Cause from "effect/Cause"
 import { defectsOf } from "../../../../fibers/Causes.js"
-import type { endings } from "../execution/data.js"
+import type { BlockReason, endings } from "../execution/data.js"
 
 export interface Outcome {
   readonly status: (typeof endings)[number]
@@ -38,7 +38,12 @@ export type Course = "open" | "interrupted" | "failed"
 /** A reason to end the run without a result. Running activities finish first, so that they need not run again. */
 export type Stop =
   /** With `isInterruptible` it hides no step that needs a compensation, so an interruption goes before it. */
-  | { readonly _tag: "Block"; readonly cause: string; readonly isInterruptible?: boolean }
+  | {
+    readonly _tag: "Block"
+    readonly cause: string
+    readonly reason?: BlockReason | undefined
+    readonly isInterruptible?: boolean
+  }
   /** `failure` is an exit, or empty after `Workflow.suspend`. */
   | { readonly _tag: "Suspend"; readonly failure: string; readonly isDefect?: boolean }
   | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }

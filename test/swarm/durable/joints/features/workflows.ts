@@ -13,7 +13,7 @@ import * as ActorQueues from "../../../../../src/durable/workflows/ActorQueues.j
 import * as ActorRateLimits from "../../../../../src/durable/workflows/ActorRateLimits.js"
 import * as ActorWorkflows from "../../../../../src/durable/workflows/ActorWorkflows.js"
 import { hasEnded, type State, typeName } from "../../../../../src/durable/workflows/internal/execution/data.js"
-import { type Dropped, Read } from "../../../../../src/durable/workflows/internal/execution/declaration.js"
+import { type CutOff, type Dropped, Read } from "../../../../../src/durable/workflows/internal/execution/declaration.js"
 import { together } from "../../../workloads/callers.js"
 import type { Finding } from "../../Finding.js"
 import type { Feature, Part, Run } from "../Feature.js"
@@ -162,7 +162,10 @@ class Workflows implements Part {
       if (timers !== (status === "absent" ? "" : "expire")) {
         violation("a finished execution keeps only the timer of its retention", `${name} has [${timers}]`)
       }
-      const dropped = deadLetters.items.map(({ json }): Dropped => JSON.parse(json ?? "{}"))
+      const letters = deadLetters.items.map(({ json }): CutOff | Dropped => JSON.parse(json ?? "{}"))
+      const cutOff = letters.flatMap((one) => "activity" in one ? one.activity : [])
+      if (new Set(cutOff).size < cutOff.length) violation("an interrupted activity is reported once", cutOff.join())
+      const dropped = letters.flatMap((one) => "activity" in one ? [] : one)
       const distinct = new Set(dropped.filter(({ exit, first }) => exit !== first).map((one) => one.name + one.exit))
       if (distinct.size < dropped.length) violation("a repeated signal makes no dead letter", JSON.stringify(dropped))
       if (program.isChild && !isUnborn) this.results.set(program, yield* customers.resultOf(program))
