@@ -1,12 +1,12 @@
 /** A signal and a stored sleep race by the commit of one and the deadline of the other, whenever a host learns of them. */
 import { Clock, Effect, Exit } from "effect"
-import { DurableDeferred } from "effect/workflow"
+import { DurableDeferred, Workflow } from "effect/workflow"
 import { signalBody } from "synod/durable/inbox/internal/workflows"
 import { expect } from "vitest"
 import { deadLetters } from "../actors/stage.js"
 import { relayOf } from "../inbox/relay.js"
 import { makeTable } from "../inbox/table.js"
-import { finish, Job, race, signalOf, sleep, start, story, wait } from "./office.js"
+import { finish, Job, race, signalOf, sleep, start, statusAfter, story, wait } from "./office.js"
 
 const expiry = Effect.as(sleep("expiry", "2 minutes"), "expired")
 const bodies = {
@@ -38,3 +38,12 @@ for (const [name, flow] of Object.entries(bodies)) {
     }, { seeds: 3 })
   }
 }
+
+story("a deadline wins its race after another branch has suspended the execution", function*({ host, log, step }) {
+  const Fragile = Job.annotate(Workflow.SuspendOnFailure, true)
+  const a = yield* host("a", Fragile.toLayer(() => race("end", [step("pay", Effect.fail("down")), expiry])))
+  yield* a.run(start())
+  expect([yield* statusAfter(a, 5_000), yield* statusAfter(a, 120_000), log]).toEqual(["suspended", "succeeded", [
+    "pay"
+  ]])
+})

@@ -129,6 +129,12 @@ for (const [name, place] of Object.entries(parents)) {
   }, { crashes: true })
 }
 
+story("a parent compensates if its child fails, and a compensation of that dies", function*({ host, log, undoable }) {
+  const child = Child.toLayer(() => Effect.andThen(Workflow.addFinalizer(() => Effect.die("bug")), Effect.fail("no")))
+  const a = yield* serve(host, Effect.andThen(undoable("charge"), delivery), child)
+  expect([yield* statusAfter(a, 10_000), log]).toEqual(["failed", ["charge", "undo charge"]])
+}, { crashes: true })
+
 story("a wait that has lost its race has received nothing", function*({ host }) {
   const round = race("end", [wait("approval"), Effect.as(sleep("timeout", "2 minutes"), "")])
   const whole = Effect.repeat(round, { until: (value) => value !== "" })

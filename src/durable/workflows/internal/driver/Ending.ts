@@ -6,7 +6,7 @@ import { hasFinalizers } from "../finalizers.js"
 import { tellNeighbours } from "../neighbours.js"
 import type { Outcome, Stop } from "../run/phases.js"
 import { afterBody } from "./decisions.js"
-import { done, fenced, type Move, type Moves } from "./Moves.js"
+import { done, fenced, maxWaits, type Move, type Moves } from "./Moves.js"
 
 export class Ending {
   private hasForgottenTime = false
@@ -55,7 +55,7 @@ export class Ending {
 
   /** Ends the run without an outcome, and tells the actor why. */
   halt(stop: Stop): Move {
-    const { moves, moves: { run: { firstLength, history: { latest }, reports } } } = this
+    const { moves, moves: { run: { firstLength, history: { latest, results }, questions, reports } } } = this
     if (stop._tag === "Block") return moves.block(stop)
     if (stop._tag === "Again") return Effect.succeed(stop)
     if (this.forgetTime()) return moves.write()
@@ -63,14 +63,18 @@ export class Ending {
       const text = `it has died of a defect, and is tried again: ${briefOf(stop.cause)}`
       return Effect.as(moves.report({ text, failing: reports.failed, isRetry: false }), stop)
     }
-    const { failure } = stop
+    const { failure, race } = stop
+    const waits = race === undefined ? [] : questions.waits(maxWaits, race)
     // what would wake it has already come
-    if ((failure === "" ? latest.arrival : latest.resume) >= firstLength) return Effect.succeed({ _tag: "Again" })
+    const arrivals = waits.map((key) => results.get(key)?.position ?? -1)
+    if (Math.max(failure === "" ? latest.arrival : latest.resume, ...arrivals) >= firstLength) {
+      return Effect.succeed({ _tag: "Again" })
+    }
     if (failure === "") return moves.rest({ status: "waiting", waits: [anyKey], failure, leaves: true }, done)
     reports.onSuspended(failure)
     const failureKind = stop.isDefect === true ? "defect" : "error"
     const fields = { failure, failureKind, failing: reports.failed } as const
-    return moves.rest({ status: "suspended", waits: [], leaves: true, ...fields }, done)
+    return moves.rest({ status: "suspended", waits, leaves: true, ...fields }, done)
   }
 
   /** Ends the check of a deploy. Its `Line` refuses the rest until it has seen enough of the body. */

@@ -18,7 +18,7 @@ export const done = Effect.succeed<Verdict>({ _tag: "Done" })
 export const moved = Effect.succeed<Verdict>({ _tag: "Moved" })
 
 /** With more waits than these, any result wakes the execution. */
-const maxWaits = 64
+export const maxWaits = 64
 
 export class Moves {
   /** The present time without progress. `isEvicted` says that other waiting runs need the memory. */

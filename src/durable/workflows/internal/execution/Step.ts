@@ -188,7 +188,7 @@ export class Step {
 
   awaits(key: string): boolean {
     const { status, waits } = this.state
-    return status === "waiting" && (waits.includes(key) || waits.includes(anyKey))
+    return (status === "waiting" || status === "suspended") && (waits.includes(key) || waits.includes(anyKey))
   }
 
   isSettled(key: string): Effect.Effect<boolean> {

@@ -37,7 +37,7 @@ export const endings = ["succeeded", "failed", "interrupted", "terminated"] as c
 /**
  * - `early` has signals, and no start.
  * - `waiting` continues by itself, at a signal, a timer or the end of a child.
- * - `suspended` has failed with `SuspendOnFailure`, and continues only at `resume`.
+ * - `suspended` has failed with `SuspendOnFailure`, and continues at `resume`, or at a result for another branch of its race.
  * - `blocked` cannot run with the present code or limits, and is tried again at each next host.
  */
 export const Status = Schema.Literals(["absent", "early", "running", "waiting", "suspended", "blocked", ...endings])

@@ -39,11 +39,12 @@ export class Questions {
     return this.byKey.size + this.held.size === 0
   }
 
-  /** Returns the keys of the signals, timers and children for which fibers wait, and at most `limit`. */
-  waits(limit: number): ReadonlyArray<string> {
+  /** Returns the keys of the signals, timers and children for which fibers wait, and at most `limit`. `race` selects those within it. */
+  waits(limit: number, race?: string): ReadonlyArray<string> {
     const found: Array<string> = []
+    const isWait = ({ kind, turn }: Question) => kind === "wait" && (race === undefined || turn?.races?.[0] === race)
     for (const [key, questions] of this.byKey) {
-      if (questions.some(({ kind }) => kind === "wait") && found.push(key) >= limit) break
+      if (questions.some(isWait) && found.push(key) >= limit) break
     }
     return found
   }

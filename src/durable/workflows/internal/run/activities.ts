@@ -217,7 +217,8 @@ const perform = (
             return Effect.succeed({
               _tag: "Suspend",
               failure: result.cause === undefined ? "" : failureText(result.cause, run.detail),
-              isDefect: ownExit?._tag === "Failure" && Cause.hasDies(ownExit.cause)
+              isDefect: ownExit?._tag === "Failure" && Cause.hasDies(ownExit.cause),
+              race: run.races.pathOf(asked.instance)[0]
             })
           }
           const { exit } = result

@@ -1,7 +1,6 @@
 /** What the body of a workflow can do beside activities: wait for deferreds, sleep, start children, and take a patch. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import { iterationOf } from "../../../../fibers/Loops.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
@@ -35,7 +34,7 @@ import { type AnyExit, decodeResult, exitOf, hasDefects, interruptedExit, isSucc
 import { digestOf } from "../payloads.js"
 import { divergence } from "./divergences.js"
 import type { Result } from "./History.js"
-import { holds, interruptionOf } from "./holding.js"
+import { forParent, holds } from "./holding.js"
 import type { Receiver, Run, Scene } from "./Run.js"
 import type { Use } from "./Uses.js"
 
@@ -314,9 +313,10 @@ export const child = (scene: Scene, instance: Instance, given: Child): Effect.Ef
   const result = Effect.flatMap(
     Effect.suspend(() => resultOfWork(scene, key, run.turnOf(scene, instance))),
     ({ exit }) =>
-      exit === interruptedExit
-        ? Effect.succeed(Exit.die(interruptionOf(actorId)))
-        : decoded(run, key, () => decodeResult(workflow, exit))
+      Effect.map(
+        decoded(run, key, () => decodeResult(workflow, exit)),
+        (own) => forParent(instance.workflow, actorId, own)
+      )
   )
   const whole = Effect.map(Effect.andThen(start, result), (exit) => new Complete({ exit }))
   return nested(scene, watched(scene, key, () => isWritten, whole))

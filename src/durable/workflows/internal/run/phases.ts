@@ -44,8 +44,13 @@ export type Stop =
     readonly reason?: BlockReason | undefined
     readonly isInterruptible?: boolean
   }
-  /** `failure` is an exit, or empty after `Workflow.suspend`. */
-  | { readonly _tag: "Suspend"; readonly failure: string; readonly isDefect?: boolean }
+  /** `failure` is an exit, or empty after `Workflow.suspend`. Another branch may still win the outermost `race` around it. */
+  | {
+    readonly _tag: "Suspend"
+    readonly failure: string
+    readonly isDefect?: boolean
+    readonly race?: string | undefined
+  }
   | { readonly _tag: "Crash"; readonly cause: Cause.Cause<unknown> }
   | { readonly _tag: "Again" }
 
