@@ -114,7 +114,7 @@ story(
 )
 
 story(
-  "a parent whose child is interrupted does not leave its other children running, if it ends as interrupted",
+  "a parent whose child is interrupted fails, and ends its other children",
   function*({ host }) {
     const a = yield* host("a", [
       body(function*() {
@@ -126,9 +126,7 @@ story(
     ])
     yield* a.run(start())
     yield* Effect.delay(a.run(interrupt("x", Child)), 300)
-    // Effect turns the child's interruption into a defect of the parent, which holds it
-    expect([["interrupted", "interrupted"], ["running", "waiting"]])
-      .toContainEqual([yield* statusAfter(a, 500), yield* statusAfter(a, 1, "y", Child)])
+    expect([yield* statusAfter(a, 500), yield* statusAfter(a, 1, "y", Child)]).toEqual(["failed", "interrupted"])
   },
   { crashes: true }
 )

@@ -10,6 +10,7 @@ import type { Move, Moves } from "./Moves.js"
 export const beginWork = (moves: Moves): Move | undefined => {
   const { body: { time }, run, run: { course, history, questions, setup: { isDry = false, link, place }, starts } } =
     moves
+  if (run.stop?._tag === "Suspend") return beginRivals(moves, run.stop.race)
   if (run.stop !== undefined || (run.isRunning && history.ending !== undefined)) return undefined
   // a force that this replay has not needed must not excuse a later release
   if (history.maySkip && !link.hasWrites) {
@@ -44,6 +45,16 @@ export const beginWork = (moves: Moves): Move | undefined => {
   const chosen = choice === "recorded" ? recorded : starts.fitting(requests.slice(0, run.room), run.roomInBytes)
   const hasNewTurns = arrived.length > 0 || hasDueSleep
   return (hasNewTurns ? undefined : takeRowsBefore(moves, chosen)) ?? start(moves, chosen, hasNewTurns)
+}
+
+/** Lets the clocks and children begin that may still win the race of a suspended branch. */
+const beginRivals = (moves: Moves, race: string | undefined): Move | undefined => {
+  const { run, run: { questions } } = moves
+  if (race === undefined || run.shortage !== undefined) return undefined
+  const next = [...questions.held].find((one) =>
+    one.kind === "write" && one.turn?.races?.[0] === race && run.isWanted(one)
+  )
+  return next && moves.progress(() => questions.answer(next, undefined))
 }
 
 /** Stores the starts of this work, or lets it begin if they are stored. */
