@@ -135,6 +135,19 @@ const recordsDefects = ({ history: { ending, interruption }, isRunning }: Run): 
 const runsAgain = (run: Run, exit: AnyExit): boolean =>
   exit._tag === "Failure" && holds(run.setup.instance.workflow, exit.cause) && !recordsDefects(run)
 
+/** `own` is what the code of the activity has given. */
+const suspensionFor = (
+  run: Run,
+  asked: Asked,
+  cause: Cause.Cause<unknown> | undefined,
+  own: AnyExit | undefined
+): Stop => ({
+  _tag: "Suspend",
+  failure: cause === undefined ? "" : failureText(cause, run.detail),
+  isDefect: own?._tag === "Failure" && Cause.hasDies(own.cause),
+  race: run.races.pathOf(asked.instance)[0]
+})
+
 /** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
 const perform = (
   { run, within }: Scene,
@@ -214,12 +227,7 @@ const perform = (
         onSuccess: (result): Effect.Effect<Stop | undefined> => {
           if (isGivenUp()) return record(ownExit!)
           if (result._tag === "Suspended") {
-            return Effect.succeed({
-              _tag: "Suspend",
-              failure: result.cause === undefined ? "" : failureText(result.cause, run.detail),
-              isDefect: ownExit?._tag === "Failure" && Cause.hasDies(ownExit.cause),
-              race: run.races.pathOf(asked.instance)[0]
-            })
+            return Effect.succeed(suspensionFor(run, asked, result.cause, ownExit))
           }
           const { exit } = result
           if (exit._tag === "Failure" && Cause.hasInterruptsOnly(exit.cause)) return Effect.interrupt
