@@ -1,6 +1,6 @@
 /** The history knows which activities are under way. That must neither revive one that was cut off, nor block unchanged code. */
 import { Effect, Schema } from "effect"
-import { DurableDeferred, Workflow } from "effect/workflow"
+import { Activity, DurableDeferred, Workflow } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { call, puppet, range, together } from "../actors/stage.js"
@@ -371,21 +371,22 @@ story("a race that begins again in each round of a loop is replayed", function*(
   expect(yield* look(a, 60_000)).toBe("succeeded")
 })
 
-for (const place of ["a compensation", "the body"]) {
+for (const place of ["a compensation", "a retry"]) {
   story(`${place} may use the name of a branch that a replay does not reach`, function*({ host, log, step }) {
     let isReplay = false
     const release = step("release", Effect.sleep(5_000))
     const layer = body(function*() {
-      if (place !== "the body") yield* Workflow.withCompensation(step("hold"), () => Effect.ignore(release))
+      if (place !== "a retry") yield* Workflow.withCompensation(step("hold"), () => Effect.ignore(release))
       // a promise delays this branch
       const slow = Effect.suspend(() => isReplay ? Effect.never : release)
       const both = Effect.raceFirst(slow, step("check", Effect.delay(Effect.fail("no"), 500)))
-      return yield* place === "the body" ? Effect.catch(both, () => release) : Effect.as(both, "")
+      const round = Effect.flatMap(Activity.CurrentAttempt, (n) => n === 1 ? both : release)
+      return yield* place === "a retry" ? Activity.retry(round, { times: 1 }) : Effect.as(both, "")
     })
     const a = yield* host("a", layer)
     yield* Effect.andThen(a.run(start()), Effect.delay(a.kill, 1_000))
     isReplay = true
-    expect(yield* look(yield* host("b", layer), 60_000)).toBe(place === "the body" ? "succeeded" : "failed no")
+    expect(yield* look(yield* host("b", layer), 60_000)).toBe(place === "a retry" ? "succeeded" : "failed no")
     expect(log.filter((one) => one === "release")).toHaveLength(3)
   })
 }
