@@ -26,7 +26,8 @@ for (const [name, flow] of Object.entries(bodies)) {
   for (const [when, millis, result] of [["before", 100_000, "paid"], ["after", 130_000, "expired"]] as const) {
     story(`a signal that commits ${when} the deadline of ${name}, while no host runs`, function*({ host, step }) {
       const clock = yield* Clock.Clock
-      const database = makeTable(3, () => clock.currentTimeMillisUnsafe())
+      // a slow table lets the timer fire first
+      const database = makeTable(when === "before" ? 500 : 3, () => clock.currentTimeMillisUnsafe())
       const serve = (node) => host(node, Job.toLayer(() => flow(step)), { actors: [relayOf(database)] })
       const a = yield* serve("a")
       yield* Effect.andThen(a.run(start()), Effect.delay(a.stop, 5_000))
