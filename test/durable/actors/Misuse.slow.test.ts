@@ -2,7 +2,7 @@
 import { Effect, Schedule, Schema } from "effect"
 import { DurableActor, DurableActors, Task } from "synod"
 import { describe, expect } from "vitest"
-import { story } from "../workflows/office.js"
+import { stateOf, story } from "../workflows/office.js"
 import { places, queueOf, queues } from "./places.js"
 import { call, deadLetters, message, notes, post, puppet, range, request } from "./stage.js"
 
@@ -41,7 +41,12 @@ const outsideOfHandlers = {
   "an offer": [Effect.flatMap(queueOf("other"), (queue) => queue.offer("")), "ActorQueues.offer(queue, item, { once", 0]
 }
 
-const status = Effect.map(DurableActors.status, (found) => JSON.stringify(found).replaceAll("\\\"", "\""))
+/** An execution is blocked. All other work is a problem of its node. */
+const trouble = Effect.zipWith(
+  DurableActors.health,
+  stateOf(),
+  ({ problems }, state) => state?.status === "blocked" ? state.detail : problems.join()
+)
 
 for (const [place, make] of Object.entries(places)) {
   describe(`in ${place}`, () => {
@@ -56,14 +61,14 @@ for (const [place, make] of Object.entries(places)) {
           return Effect.map(host(node, layers, { actors: types }), (started) => ({ a: started, begin }))
         }
         const { a, begin } = yield* release("a", mistake)
-        yield* a.run(Effect.andThen(begin, Effect.sleep("40 seconds")))
+        yield* a.run(Effect.andThen(begin, Effect.sleep("12 seconds")))
         expect(provided).toBe(1)
         expect(yield* a.run(notes(Book, "x"))).toHaveLength(count)
-        expect(yield* a.run(status)).toContain(text)
+        expect(yield* a.run(trouble)).toContain(text)
 
         yield* a.stop
         const next = yield* release(a, Effect.sync(() => isDone = true))
-        yield* Effect.sleep("15 seconds")
+        yield* Effect.sleep("8 seconds")
         expect({ isDone, provided, letters: yield* next.a.run(deadLetters) }).toEqual({
           isDone: true,
           provided: 2,

@@ -131,7 +131,7 @@ for (const [place, make] of Object.entries(places)) {
           let a = yield* host("a", layers, options)
           yield* a.run(Effect.andThen(begin, Effect.sleep(1_000)))
           if (kind === "a kill") a = yield* Effect.andThen(a.kill, host(a, layers, options))
-          yield* Effect.sleep(15_000)
+          yield* Effect.sleep(kind === "a kill" ? 10_000 : 2_000)
           expect({ isDone, hasStruck: strikes > 0 }).toEqual({ isDone: true, hasStruck: true })
           yield* a.run(check)
           expect(yield* a.run(deadLetters)).toEqual([])

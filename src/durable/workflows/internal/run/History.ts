@@ -5,10 +5,10 @@ import {
   forces,
   isChild,
   isItem,
+  isSignal,
   isSleep,
   keys,
   ofEffect3,
-  presentRules,
   signalSources,
   sizeOf,
   type Turn,
@@ -21,6 +21,8 @@ export interface Result {
   readonly position: number
   /** True if a signal, a timer or a child has brought it, and no activity. */
   readonly hasArrived: boolean
+  /** The commit of a signal, or the deadline of a sleep. Any other result follows all that were stored before it. */
+  readonly at: number
 }
 
 /** The body has asked for something. `position` is that of the entry which shows it. */
@@ -65,11 +67,13 @@ export class History {
   hasOldPayload = false
   /** False if the execution has started under the rules of an earlier release, by which it then finishes. */
   hasPresentRules = false
+  /** True if it has started under version 1 of the rules, so its history may have other retries than a replay finds. */
+  hasGuessedRetries = false
   /** The names that uses have got where a replay may not count them (`Uses.ts`), by their places. */
   readonly uses = new Map<string, string>()
   readonly namesOfUses = new Set<string>()
-  /** The activities that have derived idempotency keys, by the hashes of those, each with its first attempt that has. */
-  readonly keyOwners = new Map<string, { readonly name: string; readonly attempt: number }>()
+  /** The activities that have derived idempotency keys, by the hashes of those. One of a compensation `isFinal`. */
+  readonly keyOwners = new Map<string, { readonly name: string; readonly isFinal: boolean }>()
   /** The keys whose turns wait for running work (`Postponement.ts`), and all that have ever done so. */
   readonly postponed = new Set<string>()
   readonly everPostponed = new Set<string>()
@@ -78,6 +82,9 @@ export class History {
   /** The keys of the children that must end before the compensations begin. */
   childrenAtEnding: ReadonlyArray<string> = []
   readonly results = new Map<string, Result>()
+  private latestAt = 0
+  /** The times of day at which the stored sleeps are due, by their keys. */
+  readonly deadlines = new Map<string, number>()
   /** The moments at which the body has got a result. A replay repeats them in their order. */
   readonly turns: Array<Trace> = []
   /** The number of them up to the last one that belongs to the body, and not to its compensations. */
@@ -94,6 +101,8 @@ export class History {
   private readonly skips: Array<{ readonly from: number; readonly position: number }> = []
   /** The races within which the body has done recorded work. */
   readonly racesWithWork = new Set<string>()
+  /** The keys of the signals that the body has got within each race. */
+  readonly signalsOfRaces = new Map<string, Array<string>>()
   /** The races that have ended, and whose branches a replay runs again. */
   readonly racesToReplay = new Set<string>()
   /** The times of day that the body has read, by their moments. */
@@ -143,7 +152,7 @@ export class History {
         this.namesOfUses.add(value)
         return
       case "key":
-        return void this.keyOwners.set(name, { name: value, attempt: number })
+        return void this.keyOwners.set(name, { name: value, isFinal: this.ending !== undefined })
       case "postpone":
         return this.takeBack(name)
       case "cancel":
@@ -160,7 +169,7 @@ export class History {
         return this.closeStart(name)
       case "activity":
         this.closeStart(keys.activity(name, number))
-        this.results.set(keys.activity(name, number), { exit: value, position, hasArrived: false })
+        this.setResult(keys.activity(name, number), value, position)
         this.maySkip = false
         // each further failure would otherwise need a run of its own
         if (this.postponed.size > 0 && turn !== null && !isSuccess(value)) {
@@ -170,12 +179,7 @@ export class History {
       case "signal":
       case "timer":
       case "child":
-        this.latest.arrival = position
-        this.results.set(kind === "child" ? keys.child(name) : keys.deferred(name), {
-          exit: value,
-          position,
-          hasArrived: true
-        })
+        this.addArrival(entry, position)
         if (kind === "signal" && number === signalSources.raceToReplay) this.racesToReplay.add(keys.deferred(name))
         if (turn !== null) this.allCues.push({ ...turn, sleep: { name, millis } })
         return this.addTurn(keys.deferred(name), turn, position)
@@ -187,10 +191,12 @@ export class History {
         return void this.times.delete(number)
       case "received":
         this.received.add(name)
+        for (const race of isSignal(name) ? turn?.races ?? [] : []) this.signalsOfRaces.getOrInsert(race, []).push(name)
         this.maySkip = false
         if (this.postponed.has(name)) this.postponed.clear()
         return this.addTurn(name, turn, position)
       case "sleep":
+        this.deadlines.set(keys.deferred(name), entry.at + number)
         if (turn !== null) this.allCues.push({ ...turn, sleep: { name, millis } })
         return void this.started.set(keys.deferred(name), true)
       case "start":
@@ -235,7 +241,7 @@ export class History {
     const start = this.starts.get(key)!
     this.reservedBytes += bytes - start.bytes
     this.starts.set(key, { ...start, bytes })
-    this.results.set(key, { exit: entry.value, position: this.length, hasArrived: false })
+    this.setResult(key, entry.value, this.length)
     this.addTurn(key, entry.turn, this.length)
   }
 
@@ -300,16 +306,34 @@ export class History {
     return this.allCues.filter((cue) => this.isReplayed(cue))
   }
 
+  private setResult(key: string, exit: string, position: number): void {
+    this.results.set(key, { exit, position, hasArrived: false, at: this.latestAt })
+  }
+
+  private addArrival({ at: storedAt, kind, millis, name, number, value }: Entry, position: number): void {
+    const key = kind === "child" ? keys.child(name) : keys.deferred(name)
+    const deadline = this.deadlines.get(key)
+    const at = kind === "signal" && number === signalSources.outside
+      ? storedAt - millis
+      : deadline === undefined
+      ? this.latestAt
+      : Math.min(deadline, storedAt)
+    this.latest.arrival = position
+    this.latestAt = Math.max(this.latestAt, at)
+    this.results.set(key, { exit: value, position, hasArrived: true, at })
+  }
+
   private addPayload({ name, number, value }: Entry): void {
     this.payload = value
-    this.hasPresentRules = number === presentRules
+    this.hasPresentRules = number > 0
+    this.hasGuessedRetries = number === 1
     this.hasOldPayload = name === ofEffect3
   }
 
   /** The body waits for such an entry to be stored. That takes a turn, so that a replay lets it go on at the same point. */
   private addMark(key: string, turn: Turn | null, position: number): void {
     if (turn === null || this.results.has(key)) return
-    this.results.set(key, { exit: "", position, hasArrived: false })
+    this.setResult(key, "", position)
     this.addTurn(key, turn, position)
   }
 

@@ -15,10 +15,19 @@ import { interrupt } from "../../../../fibers/resumption.js"
 import type { TaskCounts } from "../../../../fibers/Surroundings.js"
 import type { Mode } from "../../../actors/internal/runtime/Mode.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
-import { Rounds } from "../../../actors/internal/step/Rounds.js"
+import type { Round } from "../../../actors/internal/step/Rounds.js"
 import { type Detail, details } from "../defects.js"
 import type { Instance } from "../effectWorkflows.js"
-import { type Entry, entryOf, isChild, isItem, keys, type Turn, workflowIn } from "../execution/data.js"
+import {
+  type Entry,
+  entryOf,
+  executionIdOfUse,
+  isChild,
+  isItem,
+  keys,
+  type Turn,
+  workflowIn
+} from "../execution/data.js"
 import { type AnyExit, isSuccess } from "../exits.js"
 import { Bursts } from "./Bursts.js"
 import type { History, Result } from "./History.js"
@@ -26,6 +35,7 @@ import { type Course, invariant, type Phase, type Stop, successors } from "./pha
 import { Postponement } from "./Postponement.js"
 import { type Question, Questions } from "./Questions.js"
 import { Races } from "./Races.js"
+import { Receipts } from "./Receipts.js"
 import { type Begun, Reports } from "./Reports.js"
 import { Retries } from "./Retries.js"
 import type { Setup } from "./Setup.js"
@@ -45,6 +55,8 @@ export interface Running extends Begun {
   readonly isRepeated: boolean
   /** The position in the history at which it, or the activity around it, has first begun. */
   readonly firstStart: number
+  /** True if an activity inside it has ended, and may have changed an actor. */
+  hasInnerChanges: boolean
   fiber: AnyFiber | undefined
   /** The number of its own activities and waits that are under way. While it has any, it counts as waiting. */
   nested: number
@@ -56,6 +68,12 @@ export interface Running extends Begun {
 export interface Scene {
   readonly run: Run
   readonly within: Running | undefined
+}
+
+/** Where a wait for a signal was. One of a compensation `isFinal`. */
+export interface Receiver extends Pick<Scene, "within"> {
+  readonly round: Round
+  readonly isFinal: boolean
 }
 
 export class CurrentScene extends Context.Service<CurrentScene, Scene>()("synod/ActorWorkflows/Scene") {}
@@ -92,8 +110,7 @@ export class Run {
   busyCount = 0
   /** The keys of the children and queue items whose failures the body has got. */
   readonly failed = new Set<string>()
-  /** By the keys of signals, the waits that are open or have got the signal. */
-  readonly receivers = new Map<string, Set<Pick<Scene, "within">>>()
+  readonly receipts = new Receipts<Receiver>()
   /** False while the actor takes the execution for idle. No activity may begin then, or an interruption could miss it. */
   isActive = true
   readonly mode: Mode
@@ -122,9 +139,7 @@ export class Run {
     this.reports = new Reports(this)
     this.detail = this.mode.forOperators(details.full) ?? details.withoutStack
     this.starts = new Starts(link)
-    // only activities and compensations call actors
-    const rounds = new Rounds((fiber) => this.isEnding || sceneOf(fiber)?.within !== undefined)
-    this.uses = new Uses(link, this.bursts, rounds)
+    this.uses = new Uses(link, this.bursts)
     this.turns = new Turns(link.history, this.starts.isReached)
     this.questions = new Questions(link.history, this.turns)
     this.firstLength = link.history.length
@@ -331,6 +346,12 @@ export class Run {
       ...races.length > 0 && { races },
       ...isFinal && { isFinal }
     }
+  }
+
+  /** Returns the execution id from which Effect derives the `Activity.idempotencyKey` of a use. */
+  idOf({ name, number }: Use): string {
+    const { history: { hasPresentRules, renewals }, setup: { instance } } = this
+    return executionIdOfUse(instance.executionId, number, hasPresentRules ? renewals.get(name) ?? 0 : 0)
   }
 
   siteOf({ within }: Pick<Scene, "within">, instance: Instance): Site {

@@ -14,7 +14,6 @@ import { briefOf } from "../../../actors/internal/errors.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import {
   type AnyActivity,
-  CaptureDefects,
   checkExit,
   checkStoredExit,
   Complete,
@@ -23,16 +22,17 @@ import {
   type Result as Returned,
   WorkflowInstance
 } from "../effectWorkflows.js"
-import { clockPrefix, entryOf, executionIdOfUse, isSleep, keys, type Turn } from "../execution/data.js"
+import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
 import { type AnyExit, defectExit, encodeValue, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
 import { intercept } from "../finalizers.js"
 import { originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
+import { holds } from "./holding.js"
 import { instanceWithin, isolated } from "./isolation.js"
 import { blockForOrder, decoded, inTask, nested, resultOf } from "./operations.js"
 import { blockFor, BlockingDefect, type Stop } from "./phases.js"
 import { CurrentScene, type Run, type Running, type Scene, scopeOf } from "./Run.js"
-import { assertKeys, type Use } from "./Uses.js"
+import type { Use } from "./Uses.js"
 
 /** Begins the name of an activity that waits for a rate limit, as stored histories have it. It can begin again, and keeps its turn. */
 const rateLimiterPrefix = "DurableRateLimiter/"
@@ -102,18 +102,6 @@ const encodedOf = (run: Run, activity: AnyActivity, fiber: AnyFiber): Effect.Eff
   return Effect.flatMap(inbox.transact(env, text), (stored) => exitOf(stored))
 }
 
-/** Gives an activity the execution id from which Effect derives the `Activity.idempotencyKey` of this use. */
-const setIdOfUse = ({ history }: Run, instance: Instance, use: Use): void => {
-  const renewals = history.hasPresentRules ? history.renewals.get(use.name) ?? 0 : 0
-  const id = executionIdOfUse(instance.executionId, use.number, renewals)
-  if (id === instance.executionId && !use.isDoubtful) return
-  const get = (): string => {
-    assertKeys(use)
-    return id
-  }
-  Object.defineProperty(instance, "executionId", { get })
-}
-
 /** What the body has asked for. */
 interface Asked {
   readonly key: string
@@ -122,6 +110,13 @@ interface Asked {
   readonly occurrence: string | undefined
   /** The instance of the fiber that asks. */
   readonly instance: Instance
+  /** True if it may have changed an actor. */
+  hasChanged: boolean
+}
+
+/** Tells an operator of changes that nothing will compensate. */
+const reportCutOff = ({ mode, setup: { link } }: Run, { hasChanged, use }: Asked): void => {
+  if (hasChanged) mode.forOperators(link)?.add(entryOf("cut", { value: use.name }))
 }
 
 /** After an interruption, a defect is the result of an activity. One that has come first does not end the retries of compensations. */
@@ -130,8 +125,20 @@ const recordsDefects = ({ history: { ending, interruption }, isRunning }: Run): 
 
 /** True if a defect ends this attempt without a result. The next run relies on the activities inside it, so none may be undone. */
 const runsAgain = (run: Run, exit: AnyExit): boolean =>
-  exit._tag === "Failure" && Cause.hasDies(exit.cause) && !recordsDefects(run) &&
-  !Context.get(run.setup.instance.workflow.annotations, CaptureDefects)
+  exit._tag === "Failure" && holds(run.setup.instance.workflow, exit.cause) && !recordsDefects(run)
+
+/** `own` is what the code of the activity has given. */
+const suspensionFor = (
+  run: Run,
+  asked: Asked,
+  cause: Cause.Cause<unknown> | undefined,
+  own: AnyExit | undefined
+): Stop => ({
+  _tag: "Suspend",
+  failure: cause === undefined ? "" : failureText(cause, run.detail),
+  isDefect: own?._tag === "Failure" && Cause.hasDies(own.cause),
+  race: run.races.pathOf(asked.instance)[0]
+})
 
 /** Runs an activity, and queues its result. Returns a reason to end the run instead, if its workflow's annotations give one. */
 const perform = (
@@ -146,8 +153,7 @@ const perform = (
     const beganAt = now()
     // another branch may have got leave for the same name
     if (run.isUnderWay(key) || run.history.results.has(key) || run.isAbandoned) return Effect.succeed("taken")
-    const instance = instanceWithin(run.setup.instance)
-    setIdOfUse(run, instance, use)
+    const instance = instanceWithin(run.setup.instance, run.idOf(use))
     const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)))
     const isNap = isSleep(key) && (within === undefined || within.name.startsWith(rateLimiterPrefix))
     const firstStart = within?.firstStart ?? run.history.firstStarts.get(key) ?? Infinity
@@ -164,6 +170,7 @@ const perform = (
       isSleep: isNap,
       isRepeated: firstStart < run.firstLength,
       firstStart,
+      hasInnerChanges: false,
       fiber: undefined,
       nested: 0,
       concurrent: 0
@@ -206,17 +213,13 @@ const perform = (
           isGivenUp() ? record(ownExit!) : Cause.hasInterruptsOnly(cause)
             ? Effect.failCause(cause)
             // an interruption waits for the activity, which would otherwise be repeated without an end
-            : recordsDefects(run)
+            : recordsDefects(run) || !holds(instance.workflow, cause)
             ? record(Exit.failCause(cause))
             : Effect.succeed(blockFor(cause) ?? { _tag: "Crash", cause }),
         onSuccess: (result): Effect.Effect<Stop | undefined> => {
           if (isGivenUp()) return record(ownExit!)
           if (result._tag === "Suspended") {
-            return Effect.succeed({
-              _tag: "Suspend",
-              failure: result.cause === undefined ? "" : failureText(result.cause, run.detail),
-              isDefect: ownExit?._tag === "Failure" && Cause.hasDies(ownExit.cause)
-            })
+            return Effect.succeed(suspensionFor(run, asked, result.cause, ownExit))
           }
           const { exit } = result
           if (exit._tag === "Failure" && Cause.hasInterruptsOnly(exit.cause)) return Effect.interrupt
@@ -227,6 +230,9 @@ const perform = (
       Effect.exit,
       Effect.flatMap((exit) => {
         origin.isEnded = true
+        asked.hasChanged ||= origin.hasUsedKeys || running.hasInnerChanges
+        if (within !== undefined && stored !== undefined) within.hasInnerChanges ||= asked.hasChanged
+        if (isGivenUp() && stored !== undefined) reportCutOff(run, asked)
         run.running.delete(key)
         run.reports.onEnd(running, attempt, ownExit, stored)
         run.wake()
@@ -249,7 +255,7 @@ const ask = (
   givenAttempt: number
 ): Effect.Effect<Returned> => {
   const { run, within } = scene
-  const use = run.uses.ofActivity(given, givenAttempt, run.siteOf(scene, instance))
+  const use = run.uses.ofActivity(given.name, givenAttempt, run.siteOf(scene, instance), !run.refusesDoubtsIn(within))
   if (typeof use === "string") return blockForOrder(scene, use)
   const { attempt, name } = use
   const turn = run.turnOf(scene, instance)
@@ -259,7 +265,7 @@ const ask = (
   const complete = ({ exit: text, position }: Result): Effect.Effect<Returned> => {
     const exit = exitOf(text)
     run.uses.end(use, exit._tag === "Success" ? "succeeded" : "failed")
-    if (within === undefined && !isSleep(key)) run.uses.lastStep = { name: keys.activity(name, 1) }
+    if (within === undefined && !isSleep(key)) run.uses.lastStep = { name: keys.activity(name, 1), use }
     run.reports.onResult(name, attempt, text)
     // this run has checked its own results before it stored them
     if (position >= run.firstLength) return Effect.succeed(new Complete({ exit }))
@@ -269,7 +275,9 @@ const ask = (
     )
   }
   const occurrence = run.starts.nextOccurrence(key, turn)
-  const asked: Asked = { key, use, turn, occurrence, instance }
+  // of the calls of a lost run, the history shows only that there were any
+  const hasChanged = run.starts.has({ key, occurrence, turn }) && run.history.calls.has(name)
+  const asked: Asked = { key, use, turn, occurrence, instance, hasChanged }
   const obtain: Effect.Effect<Result> = Effect.flatMap(run.ask(key, "activity", turn, within, occurrence), (result) => {
     if (result !== undefined) return Effect.succeed(result)
     if (wantsTransaction(given) && inboxOf(run.setup.origin.epoch.env) === undefined) {
@@ -291,7 +299,11 @@ const ask = (
   const onInterrupt = (): Effect.Effect<void> => {
     run.uses.end(use, "cut off")
     if (run.postponement.spares(asked)) return run.awaitEnd
-    return run.postponement.isFailureProvisional ? Effect.void : Effect.sync(() => run.cut(key, occurrence))
+    if (run.postponement.isFailureProvisional || run.isAbandoned) return Effect.void
+    return Effect.sync(() => {
+      reportCutOff(run, asked)
+      run.cut(key, occurrence)
+    })
   }
   if (attempt === 1) run.reports.onStep(name)
   const result = Effect.onInterrupt(isClock ? resultOf(scene, key, turn) : obtain, onInterrupt)
