@@ -13,13 +13,19 @@ import { fixtures } from "./fixtures.mjs"
 
 const commit = "b86f029"
 
+/** The edits that the upgrade steps of the changelog ask of its programs. */
+const upgrades = {
+  "docs/guide/workflows.md": [["new Add({ amount }))", `new Add({ amount }), { once: "add" })`]],
+  "examples/shop/actors.ts": [["execute(new Refunded())", `execute(new Refunded(), { once: "report" })`]]
+}
+
 /** Returns the manual, and a project with its code that shares the packages of the application. */
 const unpack = (application) => {
   const manual = mkdtempSync(join(application, `manual-${commit}-`))
   const files = JSON.parse(brotliDecompressSync(readFileSync(join(fixtures, commit, "manual.json.br"))))
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(manual, path)), { recursive: true })
-    writeFileSync(join(manual, path), text)
+    writeFileSync(join(manual, path), (upgrades[path] ?? []).reduce((old, edit) => old.replace(...edit), text))
   }
 
   const project = emptyProject(mkdtempSync(`${application}-released-`))

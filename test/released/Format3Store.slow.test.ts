@@ -39,7 +39,8 @@ for (const [how, [name, prepare]] of Object.entries(openings)) {
     expect(yield* host.run(program.balance("clock"))).toBeGreaterThanOrEqual(3)
     yield* Effect.sleep(120_000)
     const left = yield* Effect.forEach(["keys", "expiry", "reminders", "dead_letters"], (table) => keysAt(host, table))
-    expect(left.map(({ length }) => length)).toEqual([0, 0, 1, 0])
+    // the repeated reminder reports the times of a long stop
+    expect(left.map(({ length }) => length)).toEqual([0, 0, 1, Number(how.includes("stop"))])
   })
 }
 

@@ -38,11 +38,9 @@ describe("a job that has told A by position", () => {
       expect(yield* jobNotes(stage)).toEqual([])
     })
 
-    story(`is given up at its first conflict, if ${creator} has created it`, function*(stage) {
-      const program = billing(["AB", "AC", "AB"])
-      const { causes, log } = yield* finishJob(stage, name, program)
-      expect(causes).toEqual([expect.stringMatching(/another Note.*Run it again as a new job/)])
-      expect([program.attempts.length, log]).toEqual([2, ["A", "B"]])
+    story(`takes no other message for that one, if ${creator} has created it`, function*(stage) {
+      const { causes, log } = yield* finishJob(stage, name, billing(Array(4).fill("BA"), { maxJobAttempts: 4 }))
+      expect([causes, log]).toEqual([[expect.stringContaining("has sent another message at this place")], ["A"]])
     })
   }
 
@@ -59,27 +57,28 @@ describe("a job that has told A by position", () => {
   })
 })
 
-describe("a job of 0.8.0 calls by content", () => {
-  for (const name of ["begun-job", "waiting-job"]) {
-    for (const isRestored of [false, true]) {
-      story(`${name}${isRestored ? ", after a restore" : ""}`, function*(stage) {
-        const prepare = isRestored ? stage.restoreBackup : Effect.void
-        const found = yield* finishJob(stage, `5a818f3/${name}`, billing(["BA", "CAB"]), prepare)
-        expect(found).toEqual({ log: ["A", "B", "C"], result: ["billed"], causes: [] })
-        if (!isRestored) expect(yield* jobNotes(stage)).toEqual([])
-      })
-    }
-  }
+describe("a job of 0.8.0", () => {
+  for (const isRestored of [false, true]) {
+    const prepare = (stage) => isRestored ? stage.restoreBackup : Effect.void
+    const when = isRestored ? ", after a restore" : ""
 
-  story("if it has done so before, also without its tripwire", function*(stage) {
-    const trip = Effect.flatMap(stage.keys("members"), (keys) => {
-      const tripwires = keys.filter((key) => key.startsWith("#host/since/"))
-      expect(tripwires).toHaveLength(1)
-      return stage.store.coordinate([{ table: "members", key: tripwires[0], value: undefined }], [])
+    story(`runs if it has not called yet${when}`, function*(stage) {
+      const found = yield* finishJob(stage, "5a818f3/waiting-job", billing(["BA", "CAB"]), prepare(stage))
+      expect(found).toEqual({ log: ["A", "B", "C"], result: ["billed"], causes: [] })
     })
-    const found = yield* finishJob(stage, "5a818f3/begun-job", billing(["BA"]), trip)
-    expect(found).toEqual({ log: ["A", "B"], result: ["billed"], causes: [] })
-  })
+
+    story(`is left to the operator if it has called${when}`, function*(stage) {
+      const program = billing(["B"])
+      yield* Effect.andThen(thaw(stage, "5a818f3/begun-job"), prepare(stage))
+      const host = yield* stage.start("new", program.layer)
+      const [{ cause, key, needsForce }] = yield* Effect.delay(host.run(program.letters), 60_000)
+      expect([cause, needsForce, program.attempts]).toEqual([expect.stringContaining("cannot be recognized"), true, []])
+
+      yield* host.run(program.resend(key, { force: true }))
+      expect(yield* Effect.delay(host.run(program.read("log")), 1_000)).toEqual(["A", "B"])
+      expect(yield* jobNotes(stage)).toEqual([])
+    })
+  }
 })
 
 story("the dead letters of 0.8.0 need no force", function*(stage) {

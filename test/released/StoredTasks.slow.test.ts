@@ -14,14 +14,13 @@ function* continues(stage, commit, { behind, full, keyed }) {
   const frozenAt = yield* Clock.currentTimeMillis
   const attempts = []
   // these fail once more, so they also wait as rows that this release has written
-  const failing = ["caller", "keyed", "serial 1", "dead letter 1"]
+  const failing = ["keyed", "serial 1", "dead letter 1"]
   const work = (text, { attempt, key }, note) =>
     Effect.gen(function*() {
       const isFirst = !attempts.some((one) => one.text === text)
       attempts.push({ text, key, attempt, at: yield* Clock.currentTimeMillis })
       if (text === "caller") yield* note("before")
       if (text === "twice" || (isFirst && failing.includes(text))) yield* Effect.fail("down")
-      if (text === "caller") yield* note("after")
     })
   const { layer, notes } = hooks({ Actor, DurableActor, DurableActors, Effect, Schedule, Schema, Task }, work)
   const host = yield* stage.start("new", layer)
@@ -38,7 +37,8 @@ function* continues(stage, commit, { behind, full, keyed }) {
 
   yield* Effect.sleep(60 * minute)
   expect(numbered(/twice/)).toEqual(["twice: 3"])
-  expect(numbered(/caller/)).toEqual(["caller: 2", "caller: 3"])
+  // it has called an actor under the earlier version
+  expect(numbered(/caller/)).toEqual([])
   expect(numbered(/keyed/)).toEqual(["keyed: 2", "keyed: 3"])
   expect(numbered(/serial/)).toEqual(["serial 1: 2", "serial 1: 3", "serial 2: 1", "serial 3: 1"])
   expect(numbered(/holder|letter/)).toEqual([
@@ -54,9 +54,9 @@ function* continues(stage, commit, { behind, full, keyed }) {
 
   const keys = new Map(earlier.map(({ key, text }) => [text, key]))
   expect(attempts.filter(({ key, text }) => keys.has(text) && keys.get(text) !== key)).toEqual([])
-  expect(yield* host.run(notes)).toEqual(["before", "after"])
+  expect(yield* host.run(notes)).toEqual(["before"])
   const letters = yield* host.run(deadLetters)
-  expect(letters.map(({ json }) => JSON.parse(json).payload.text).toSorted()).toEqual(["running once", "twice"])
+  expect(letters.map(({ json }) => JSON.parse(json).payload.text).toSorted()).toEqual(["caller", "running once", "twice"])
   expect([yield* stage.keys("jobs"), yield* stage.keys("reminders")]).toEqual([[], []])
   expect((yield* stage.keys("actors")).filter((key) => key.startsWith("%"))).toEqual([])
 }

@@ -26,8 +26,11 @@ describe.each([["0.5.0", "6224560"], ...withQueues])("the executions of %s", (ve
     return { add, host }
   }
 
-  story("end, and each debit counts once", function*(office) {
+  story("end, and the one that had made its debit waits until that is undone", function*(office) {
     const { add, host } = yield* open(office)
+    const { items } = yield* host.run(ActorWorkflows.list({ status: "blocked" }))
+    expect([items.length, yield* host.run(add("slow", 5))]).toEqual([1, 0])
+    yield* host.run(ActorWorkflows.resume(Job, items[0].executionId, { force: true }))
     for (const id of ["waits", "slow"]) {
       expect(yield* host.run(Effect.all([signal("go", "go", id), finish(id), add(id, 0)]))).toEqual([
         undefined,
@@ -35,13 +38,13 @@ describe.each([["0.5.0", "6224560"], ...withQueues])("the executions of %s", (ve
         -5
       ])
     }
-    expect(office.log).toEqual(["debit", "pay"])
+    expect(office.log).toEqual(["debit", "debit", "pay"])
   })
 
   story("are listed by their starts, and counted if they have failed", function*(office) {
     const { host } = yield* open(office)
     const { items } = yield* host.run(ActorWorkflows.list({ order: "newest" }))
-    expect(items.map(({ status }) => status)).toEqual(["waiting", "waiting", "failed", "failed", "failed"])
+    expect(items.map(({ status }) => status)).toEqual(["blocked", "waiting", "failed", "failed", "failed"])
     const found = yield* host.run(ActorWorkflows.list({ idempotencyKey: "broken 0" }))
     expect(found.items).toMatchObject([{ executionId: items[4].executionId, failureKind: "defect" }])
     if (version === "0.5.0") {
@@ -71,6 +74,16 @@ describe.each(withQueues)("a queue of %s", (_, commit) => {
     const host = yield* open(office, "busy-queue")
     expect(sorted(yield* host.run(Effect.forEach(range(16), () => take(Effect.succeed))))).toEqual(range(16))
     expect(yield* host.run(Effect.isFailure(take(Effect.succeed)))).toBe(true)
+  })
+
+  story("gives those two up before their worker changes an actor, and lets their retries do so", function*(office) {
+    const { add, Sum } = debits(office)
+    yield* thaw(office, `${commit}/busy-queue`)
+    const host = yield* office.start("new", DurableActors.layer([ActorQueues.store(), Sum]))
+    const drain = Effect.andThen(Effect.ignore(Effect.forever(take(() => add("sum", 1)))), add("sum", 0))
+    expect(yield* host.run(drain)).toBe(14)
+    yield* host.run(Effect.flatMap(deadLetters, Effect.forEach(({ key }) => DurableActors.resend(key))))
+    expect(yield* host.run(drain)).toBe(16)
   })
 
   // in the second store, 0.8.0 has made 21 dead letters before the older host gave up one more item

@@ -45,6 +45,8 @@ const finishWork = async (nodes: ReadonlyArray<Node>, old: ReadonlyArray<Node>) 
   const entriesOf = (...ids: ReadonlyArray<string>) => Promise.all(ids.map((id) => a.ask<Array<Entry>>("entries", id)))
 
   await b.ask("signal", "waiting", "signalled")
+  // an activity that has called an actor under the earlier version waits for the operator, and then calls again
+  await eventually(() => a.ask("forceTrips")).toEqual([true])
   // this only reads, so the nodes must continue the executions by themselves
   await eventually(() => begunAt(nodes)).toEqual(expect.arrayContaining(trips.map((id) => `${id} last`)))
   expect(await Promise.all(trips.map((id) => c.ask("finishTrip", id)))).toEqual(["done", "signalled", "done"])
@@ -56,7 +58,7 @@ const finishWork = async (nodes: ReadonlyArray<Node>, old: ReadonlyArray<Node>) 
   await a.ask("transfer", "gift", "giver", "slow taker")
   expect(await entriesOf("giver", "slow taker")).toEqual([[["gift", -1]], [["gift", 1]]])
 
-  // only unfinished work runs again, a task keeps its key, and each call of an actor takes effect once
+  // only unfinished work runs again, a task keeps its key, and each other call of an actor takes effect once
   const unfinished = [...mails.map((id) => `${id} mail`), ...trips.map((id) => `${id} last`), "working held"]
   expect(begunAt(nodes)).toEqual([...unfinished, "part of gift", "part of payment"].toSorted())
   for (const name of ["retrying mail", "running mail"]) {
@@ -65,7 +67,7 @@ const finishWork = async (nodes: ReadonlyArray<Node>, old: ReadonlyArray<Node>) 
   }
   const [notes] = await entriesOf("notes")
   expect(notes.map(([name]) => name).toSorted()).toEqual(
-    [...unfinished, ...trips.map((id) => `${id} first`)].toSorted()
+    [...unfinished, "working held", ...trips.map((id) => `${id} first`)].toSorted()
   )
 }
 

@@ -11,7 +11,7 @@ export const hooks = ({ Actor, DurableActor, DurableActors, Effect, Schedule, Sc
   const Log = DurableActor.make("Log", { messages: [Note, Read], state: Schema.Array(Schema.String), initial: () => [] })
     .on({ Note: (notes, { text }) => [...notes, text], Read: (notes) => Actor.reply(notes, notes) })
   const log = DurableActor.ref(Log, "log")
-  const note = (text) => Effect.flatMap(log, DurableActor.tell(new Note({ text })))
+  const note = (text) => Effect.flatMap(log, DurableActor.tell(new Note({ text }), { once: text }))
 
   const payload = { text: Schema.String }
   const Hook = Task.make("Hook", { payload, retry: Schedule.max([Schedule.spaced("10 minutes"), Schedule.recurs(2)]) })

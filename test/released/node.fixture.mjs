@@ -64,10 +64,10 @@ const Account = DurableActor.make("Account", {
   Ended: (entries, { name }) => [...entries, [name, 0]]
 }))
 
-const call = (how, id, message, key) =>
-  Effect.flatMap(DurableActor.ref(Account, id), (ref) => DurableActor[how](ref, message, { key }))
+const call = (how, id, message, options) =>
+  Effect.flatMap(DurableActor.ref(Account, id), (ref) => DurableActor[how](ref, message, options))
 
-const note = (name, key) => Effect.orDie(call("ask", "notes", new Book({ name, cents: 0 }), key))
+const note = (name, key) => Effect.orDie(call("ask", "notes", new Book({ name, cents: 0 }), key ? { key } : { once: name }))
 
 const Trip = Workflow.make("Trip", {
 payload: { id: Schema.String },
@@ -118,6 +118,11 @@ const commands = {
   startTrip: (id) => Trip.execute({ id }, { discard: true }),
   finishTrip: (id) => Trip.execute({ id }),
   waitingTrips: () => Effect.map(ActorWorkflows.list({ status: "waiting" }), ({ items }) => items.length),
+  forceTrips: () =>
+    Effect.flatMap(
+      ActorWorkflows.list({ status: "blocked" }),
+      ({ items }) => Effect.forEach(items, ({ executionId }) => ActorWorkflows.resume(Trip, executionId, { force: true }))
+    ),
   signal: (id, value) =>
     Effect.flatMap(
       DurableDeferred.tokenFromPayload(Go, { workflow: Trip, payload: { id } }),

@@ -88,8 +88,8 @@ const hasTransactions = async (node) => {
   deepStrictEqual(await allBalances(node), balances)
 }
 
-/** Only the activity that was cut off runs again, and its call gets the first answer. */
-const hasWorkflows = async ({ change, payOut, run, settle }) => {
+/** Only the activity that was cut off runs again. It has made its call, so it is blocked until an operator has undone that. */
+const hasWorkflows = async ({ ActorWorkflows, change, Payout, payOut, run, settle }) => {
   const results = {
     early: "writer 101",
     late: "writer 101",
@@ -98,6 +98,13 @@ const hasWorkflows = async ({ change, payOut, run, settle }) => {
     waiting: "writer 101 settled"
   }
   await run(settle("waiting", "settled"))
+  const working = await run(Payout.executionId({ id: "working" }))
+  const status = Effect.map(patiently(ActorWorkflows.describe(Payout, working)), ({ status }) => status)
+  await reaches(() => run(Effect.map(status, (one) => one === "blocked" || one === "succeeded")), true)
+  if (await run(status) === "blocked") {
+    deepStrictEqual(await run(change("payout working", -1)), 100)
+    await run(ActorWorkflows.resume(Payout, working, { force: true }))
+  }
   for (const [id, result] of Object.entries(results)) {
     const found = [await run(Effect.timeout(payOut(id), patience)), await run(change(`payout ${id}`, 0))]
     deepStrictEqual({ [id]: found }, { [id]: [result, 101] })

@@ -133,7 +133,7 @@ export const terminate = (
 
 /**
  * Runs a suspended or blocked execution again, and returns false for any other. Give `force` only if the cause of a block offers
- * it. The body then leaves aside the recorded work that it no longer asks for, or repeats calls that a migration has hidden.
+ * it. The body then leaves aside the recorded work that it no longer asks for, or repeats calls that an earlier version of Synod has made.
  *
  * @since 0.5.0
  * @category operations

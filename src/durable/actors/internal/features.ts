@@ -61,7 +61,7 @@ export const featuresOf = (host: Host, caller: Caller, figures: () => NodeFigure
     reminders,
     jobs,
     results: new Results(jobs, reminders, order), // before the order, which writes the notes of its dead letters
-    keys, // after all that write, because a call that changes nothing stores no automatic key
+    keys, // after all that write, because a call that changes nothing stores no derived key
     discards: new Discards(host, { jobs, keptStates, reminders }), // before the order, which declines the sends that it holds
     order, // after the keys, because its notes are no change of the actor
     waitingItems, // after the keys, for the same reason

@@ -348,12 +348,12 @@ export class KeyTable {
     else answer(done())
   }
 
-  /** The first message under a name counts, so a derived key is never compared. */
-  private firstByHash({ key, message, type }: KeyedCall, value: Uint8Array) {
+  /** The first message under a name counts, so the row of its key has no digest. */
+  private firstByHash({ message, type }: KeyedCall, value: Uint8Array) {
     const { formats } = this.epoch.env
     return Effect.gen(function*() {
       const { digest, format: name, outcome } = records.keyRow.decode(value)
-      if (key.isDerived || digest.length === 0) return { outcome, isSame: true }
+      if (digest.length === 0) return { outcome, isSame: true }
       const format = yield* formats.fetch(type, { ...message, format: name ?? formatOf(outcome)! })
       const decoded = type.read("message", message, yield* formats.fetch(type, message)) as Tagged // it is a message class
       return { outcome, isSame: isSameMessage(type, decoded, { digest, format }) }
@@ -450,12 +450,13 @@ const firstByName = ({ key, message }: KeyedCall, value: Uint8Array) => {
   // the bytes of another Schema cannot be compared
   return {
     outcome,
-    isSame: key.isDerived || tag === message.tag && (layout !== key.layout || digest === digestOfBytes(message))
+    isSame: tag === message.tag && (layout !== key.layout || digest === digestOfBytes(message))
   }
 }
 
-export const reuseOf = ({ key }: { readonly key: Pick<records.Key, "text"> }): string =>
-  `the key ${
-    JSON.stringify(key.text)
-  } belongs to another message. If this is a repetition, keep changing values such as ` +
-  "the time out of the message, or use `once` in place of the key. Otherwise give it a new key"
+export const reuseOf = ({ key }: { readonly key: Pick<records.Key, "isDerived" | "text"> }): string =>
+  key.isDerived
+    ? "an attempt under Synod 0.9.0 or earlier has sent another message at this place, which may be the same call with " +
+      "other values. Check the called actor, and discard the calling message or job"
+    : `the key ${JSON.stringify(key.text)} belongs to another message. If this is a repetition, keep changing values ` +
+      "such as the time out of the message, or use `once` in place of the key. Otherwise give it a new key"

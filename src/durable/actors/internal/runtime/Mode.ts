@@ -116,7 +116,7 @@ export const onTestClock: Mode = {
   crash: constUndefined
 }
 
-/** An automatic key with this text is the same in each job of its actor. A model check names any other key after its task. */
+/** A derived key with this text is the same in each job of its actor. A model check names any other key after its task. */
 export const lastingMark = "(lasting key of a check)"
 
 /** The model of a check, which runs each handler and job by itself. It adds its own ways of settling. */

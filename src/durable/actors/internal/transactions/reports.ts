@@ -22,7 +22,7 @@ export function* openTransactionsOf(transactions: Transactions, partition: Parti
       waiting: 0
     } as const
     if (client._tag === "Call") {
-      const key = client.key.isDerived ? "an automatic key" : client.isAnonymous ? "no key" : "a key"
+      const key = client.key.isDerived ? "a name" : client.isAnonymous ? "no key" : "a key"
       yield { ...common, actor: null, description: `a call with ${key} has ${client.fingerprints.length} parts` }
       continue
     }

@@ -97,7 +97,7 @@ export class Run {
   readonly running = new Map<string, Running>()
   /** The keys of activities whose results are being written. */
   readonly unrecorded = new Set<string>()
-  /** The origins whose calls have left automatic keys. */
+  /** The origins whose calls have left keys. */
   readonly origins: Array<Origin> = []
   /** Withdraws each queue item that this run or an earlier one may have offered. It gives true while a worker has the item. */
   readonly items = new Map<string, Effect.Effect<boolean>>()
