@@ -212,7 +212,7 @@ const shared = {
   "services/internal/": ["services/", "cluster/", "virtual/", "durable/"],
   "virtual/internal/(start|types)": ["durable/actors/"],
   "virtual/internal/(Gate|VirtualRef)": ["lab/testing/internal/actors/"],
-  "services/consensus/internal/shared-log/(name|postgres/errors|postgres/service)": [
+  "services/consensus/internal/shared-log/(name|OtherApplication|postgres/errors|postgres/service)": [
     "cluster/internal/(postgres|backup/)"
   ],
   "services/(commit/internal/storeCodec|lock/internal/machine)": ["cluster/internal/backup/"],

@@ -56,7 +56,11 @@ function* continues(stage, commit, { behind, full, keyed }) {
   expect(attempts.filter(({ key, text }) => keys.has(text) && keys.get(text) !== key)).toEqual([])
   expect(yield* host.run(notes)).toEqual(["before"])
   const letters = yield* host.run(deadLetters)
-  expect(letters.map(({ json }) => JSON.parse(json).payload.text).toSorted()).toEqual(["caller", "running once", "twice"])
+  expect(letters.map(({ json }) => JSON.parse(json).payload.text).toSorted()).toEqual([
+    "caller",
+    "running once",
+    "twice"
+  ])
   expect([yield* stage.keys("jobs"), yield* stage.keys("reminders")]).toEqual([[], []])
   expect((yield* stage.keys("actors")).filter((key) => key.startsWith("%"))).toEqual([])
 }

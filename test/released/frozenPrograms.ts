@@ -18,7 +18,8 @@ export const seats = (service, options = {}, settings = { maxJobAttempts: 1 }) =
   class Fail extends Actor.Message("Fail") {}
   class Bill extends Actor.Message("Bill") {}
   class Read extends Actor.Request("Read", { success: Schema.Array(Schema.String) }) {}
-  const tell = (id, message, options?) => Effect.flatMap(DurableActor.ref(Seat, id), DurableActor.tell(message, options))
+  const tell = (id, message, options?) =>
+    Effect.flatMap(DurableActor.ref(Seat, id), DurableActor.tell(message, options))
   const log = (text) => tell("log", new Note({ text }), { once: text })
   const Seat = DurableActor.make("Seat", {
     messages: [Start, Need, Note, Read],
@@ -127,7 +128,8 @@ export const debits = (office, afterDebit = Effect.void) => {
   class Add extends Actor.Request("Add", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
   const Sum = DurableActor.make("Sum", { messages: [Add], state: Schema.Int, initial: () => 0 })
     .on({ Add: (sum, { amount }) => Actor.reply(sum + amount, sum + amount) })
-  const add = (id, amount) => Effect.flatMap(DurableActor.ref(Sum, id), DurableActor.ask(new Add({ amount }), { once: "add" }))
+  const add = (id, amount) =>
+    Effect.flatMap(DurableActor.ref(Sum, id), DurableActor.ask(new Add({ amount }), { once: "add" }))
   const layer = body(function*(id) {
     const debit = Effect.andThen(Effect.orDie(add(id, -5)), id.startsWith("slow") ? afterDebit : Effect.void)
     yield* Workflow.withCompensation(office.step("debit", debit), () => Effect.orDie(add(id, 5)))

@@ -40,7 +40,8 @@ const walletsOf = ({ Actor, DurableActor }, hang) => {
   return {
     Pay,
     Wallet,
-    change: (id, cents) => Effect.flatMap(DurableActor.ref(Wallet, id), DurableActor.ask(new Change({ cents }), { once: "change" })),
+    change: (id, cents) =>
+      Effect.flatMap(DurableActor.ref(Wallet, id), DurableActor.ask(new Change({ cents }), { once: "change" })),
     move: (from, to, cents, key) => DurableActor.transaction(parts(from, to, cents), { key }),
     pay: (from, to) => Effect.flatMap(DurableActor.ref(Wallet, from), DurableActor.tell(new Pay({ to })))
   }

@@ -48,6 +48,8 @@ import type { Behavior, Type } from "./internal/types.js"
 
 /** @since 0.3.0 */
 export type { CallOptions, Numbered } from "./internal/calls/calls.js"
+/** @since 0.10.0 */
+export type { Frequency } from "./internal/runtime/callOptions.js"
 /** @since 0.7.0 */
 export type { CronOptions } from "./internal/cronTask.js"
 /** @since 0.3.0 */

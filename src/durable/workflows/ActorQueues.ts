@@ -5,7 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { PersistedQueue } from "effect/persistence/PersistedQueue"
-import type { Frequency } from "../actors/internal/calls/options.js"
+import type { Frequency } from "../actors/internal/runtime/callOptions.js"
 import type { Behavior } from "../actors/internal/types.js"
 import { behaviorOf } from "./internal/queues/behavior.js"
 import { OfferFrequency } from "./internal/queues/offers.js"

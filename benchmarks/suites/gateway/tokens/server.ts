@@ -36,7 +36,8 @@ const tokensOf = ({ at, first, tokens }: Generate): Stream.Stream<Token> =>
 const byCalls = (job: Generate) =>
   Effect.flatMap(
     DurableActor.ref(Answer, job.id),
-    (answer) => Stream.runForEach(tokensOf(job), (token) => DurableActor.tell(answer, token, { once: `token ${token.number}` }))
+    (answer) =>
+      Stream.runForEach(tokensOf(job), (token) => DurableActor.tell(answer, token, { once: `token ${token.number}` }))
   )
 
 const AnswerLive = Answer.on((self) => ({

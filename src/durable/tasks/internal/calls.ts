@@ -7,12 +7,17 @@ import { deliverWaiting } from "../../actors/internal/calls/deliverWaiting.js"
 import { unmarked } from "../../actors/internal/calls/fromWork.js"
 import type { JoinedRow } from "../../actors/internal/calls/Inbox.js"
 import { joinOr, mayOnlyRead, sendOr } from "../../actors/internal/calls/openTransactions.js"
-import { type CallOptions, checkOptions, type Frequency, saysHowOften } from "../../actors/internal/calls/options.js"
 import { Refused } from "../../actors/internal/errors.js"
 import { contentOf } from "../../actors/internal/keys/digest.js"
 import { DurableActors, type Node } from "../../actors/internal/node.js"
 import { inTime } from "../../actors/internal/operations/overview.js"
 import { assertListed } from "../../actors/internal/partition/Environment.js"
+import {
+  type CallOptions,
+  checkOptions,
+  type Frequency,
+  saysHowOften
+} from "../../actors/internal/runtime/callOptions.js"
 import { typeOf } from "../../actors/internal/schemas/ActorType.js"
 import { runningOrigin } from "../../actors/internal/step/Origin.js"
 import type { Definition, Of, Status } from "./declaration.js"

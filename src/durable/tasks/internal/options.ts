@@ -2,7 +2,7 @@
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 import { clampedMillis } from "../../../fibers/clamping.js"
-import type { Frequency } from "../../actors/internal/calls/options.js"
+import type { Frequency } from "../../actors/internal/runtime/callOptions.js"
 import { assertKnown } from "../../actors/internal/stores/options.js"
 import type { Definition, Of } from "./declaration.js"
 import type { Keys } from "./names.js"

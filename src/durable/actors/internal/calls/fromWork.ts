@@ -2,10 +2,10 @@
 import * as Effect from "effect/Effect"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import type { Key, Outcome } from "../rows/records.js"
+import type { CallOptions } from "../runtime/callOptions.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Callee } from "../step/Callee.js"
 import type { Origin } from "../step/Origin.js"
-import type { CallOptions } from "./options.js"
 
 /** A call that may change actors. */
 export interface Change {

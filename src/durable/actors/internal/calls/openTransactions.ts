@@ -14,12 +14,12 @@ import { heldBy } from "../../../../services/internal/heldLocks.js"
 import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
+import type { CallOptions } from "../runtime/callOptions.js"
 import { Misuse } from "../runtime/Holds.js"
 import { CurrentOrigin, type Origin, StartedIn } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import { inboxOf, InReceipt, type JoinedRow } from "./Inbox.js"
 import { noteJoinedRow } from "./joinedRows.js"
-import type { CallOptions } from "./options.js"
 
 const heldLock = (fiber: AnyFiber): string | undefined => heldBy(fiber).find(({ isTerm }) => isTerm !== true)?.name
 

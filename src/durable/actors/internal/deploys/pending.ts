@@ -4,8 +4,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { decodeRow, type TaskRow } from "../operations/taskShards.js"
 import type { Environment } from "../partition/Environment.js"
+import { decodeRow, type TaskRow } from "../partition/taskRows.js"
 import * as records from "../rows/records.js"
 import { actorKey, generationPrefix } from "../rows/rowKeys.js"
 import { type Client, type Draft, lockRow, notePrefixes, recordRow } from "../rows/transactions.js"

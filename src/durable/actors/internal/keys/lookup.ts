@@ -1,8 +1,8 @@
 /** Tells any node whether a call with a key has been executed, without waking its actor. */
 import * as Effect from "effect/Effect"
 import type { Target } from "../calls/calls.js"
-import { keyIn } from "../calls/options.js"
 import * as records from "../rows/records.js"
+import { keyIn } from "../runtime/callOptions.js"
 import { hashOfGiven } from "./KeyTable.js"
 
 export const isKeyUsed = ({ key: actorKey, node, partition }: Target, caller: string, key: string, timeout: number) => {

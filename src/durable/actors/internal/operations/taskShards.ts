@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import type { TaskCount, TaskState } from "../../../../cluster/contract/actors/tasks.js"
 import { noTasks } from "../../../../cluster/contract/actors/taskTexts.js"
 import type { Environment } from "../partition/Environment.js"
+import { decodeRow, type TaskRow } from "../partition/taskRows.js"
 import * as records from "../rows/records.js"
 import {
   actorKey,
@@ -14,7 +15,6 @@ import {
   timeOfReminder
 } from "../rows/rowKeys.js"
 import { sortKeyOf } from "../rows/sortKeys.js"
-import { entryOf } from "../schemas/ActorType.js"
 import { jsonIn } from "../schemas/manifests.js"
 import { type Head, idOf, laneOf } from "../schemas/taskKeys.js"
 import { readable } from "../stores/listings.js"
@@ -28,16 +28,6 @@ interface State {
   readonly seq: number
   readonly window: ReadonlyArray<Slot>
   readonly causes?: ReadonlyArray<{ readonly count: number }> | undefined
-}
-
-export interface TaskRow extends Head {
-  readonly isDelayed: boolean
-  readonly dueAt?: number | undefined
-  readonly earlier?: { readonly failures: number; readonly cause: string } | undefined
-  /** Set if it awaits another attempt, after a failure or an obstacle. `causes` counts those. */
-  readonly group?: string | undefined
-  /** The bytes are an array if the row was read as JSON. */
-  readonly run: Omit<records.Value, "bytes"> & { readonly bytes: Uint8Array | ReadonlyArray<number> }
 }
 
 export interface Shard extends Address {
@@ -84,17 +74,6 @@ export const valueIn = <A>(env: Environment, shard: Address, tag: string, bytes:
   const [row] = readable(() => records.collectionRow.decode(bytes))
   return row === undefined ? Effect.succeed(undefined) : decodeRow<A>(env, shard, { ...row, tag })
 }
-
-export const decodeRow = Effect.fnUntraced(
-  function*<A>(env: Environment, shard: Address, value: records.Value) {
-    const type = env.types.get(shard.type)?.type
-    const format = type && (yield* env.formats.fetch(type, value))
-    const manifest = yield* env.formats.manifestOf(value.format)
-    const [map] = readable(() => type?.read("collection", value, format, shard.id))
-    const [entry] = readable(() => entryOf(map ?? JSON.parse(jsonIn(manifest, "collection", value)!)))
-    return entry?.[1] as A | undefined // the caller knows the collection
-  }
-)
 
 const get = Effect.fnUntraced(function*({ store }: Environment, shard: Shard, collection: string, rest: string) {
   const prefix = prefixOf(shard, collection)

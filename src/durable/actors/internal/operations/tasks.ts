@@ -13,6 +13,7 @@ import { deliverWaiting } from "../calls/deliverWaiting.js"
 import { Refused } from "../errors.js"
 import type { Node } from "../node.js"
 import type { Environment } from "../partition/Environment.js"
+import type { TaskRow } from "../partition/taskRows.js"
 import { jobRow, type Value } from "../rows/records.js"
 import { actorKey, type Address, partitionOf } from "../rows/rowKeys.js"
 import { type Head, headOf, laneOf, shardOf } from "../schemas/taskKeys.js"
@@ -113,7 +114,7 @@ export const jobSection = (node: Node, address: Address, { serialKey, state }: T
     return { examined, next: report.hasMore ? examined.at(-1)?.position ?? null : null }
   })
 
-export const foundInRow = (env: Environment, shard: Shards.Shard, task: Shards.TaskRow): Found => {
+export const foundInRow = (env: Environment, shard: Shards.Shard, task: TaskRow): Found => {
   const { earlier, key, priority, run, seq, serialKey } = task
   return {
     key: handleOfRow(shard, task),
@@ -139,7 +140,7 @@ export const rowSection = (env: Environment, address: Address, { state }: TaskFi
 
     const examined: Array<Examined> = []
     for (const [, key, value] of page.rows) {
-      const task = yield* Shards.valueIn<Shards.TaskRow>(env, shard, "tasks", value)
+      const task = yield* Shards.valueIn<TaskRow>(env, shard, "tasks", value)
       examined.push({ position: cursorOf(key), bytes: value.length, found: task && foundInRow(env, shard, task) })
     }
     return { examined, next: page.cursor }

@@ -3,7 +3,7 @@
  * a process cannot tell whether the next one has that. So each process tries such work once.
  */
 import * as Data from "effect/Data"
-import type { Environment } from "../partition/Environment.js"
+import type { Tasks } from "./Tasks.js"
 
 /** The defect with which such a call ends. */
 export class Misuse extends Data.TaggedError("Misuse")<{ readonly message: string }> {}
@@ -45,5 +45,5 @@ export class Holds {
 const ofNodes = new WeakMap<object, Holds>()
 
 /** Returns undefined in a model check, where a refusal ends the search. */
-export const holdsOf = ({ tasks }: Pick<Environment, "tasks">): Holds | undefined =>
+export const holdsOf = ({ tasks }: { readonly tasks: Tasks }): Holds | undefined =>
   tasks.mode.outside(ofNodes)?.getOrInsertComputed(tasks, () => new Holds())

@@ -8,7 +8,7 @@ import type { Objection } from "./replay.js"
  */
 export interface CheckReport {
   /**
-   * - `Safe`: each open execution was replayed, and can continue with this release. See `activities` for a condition.
+   * - `Safe`: each open execution was replayed, and can continue with this release.
    * - `Unsafe`: a version is missing, or an execution would be blocked or diverted.
    * - `Incomplete`: nothing of that was found, but some executions were not checked, or the store is new.
    */
@@ -47,7 +47,6 @@ export interface CheckReport {
 const maxNames = 1_000
 
 const kinds = ["blocked", "diverted", "unchecked"] as const
-
 
 /** Counts the open executions for each value of some fields. */
 class Counts<A extends { readonly open: number }> {

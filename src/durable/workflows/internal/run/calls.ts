@@ -3,7 +3,7 @@
  * of its own, and so is each compensation. The keys of its calls are the same in all its attempts, and last as long as the execution.
  */
 import * as Effect from "effect/Effect"
-import { saysHowOften } from "../../../actors/internal/calls/options.js"
+import { saysHowOften } from "../../../actors/internal/runtime/callOptions.js"
 import type { ActorType } from "../../../actors/internal/schemas/ActorType.js"
 import { Origin, type RunningJob } from "../../../actors/internal/step/Origin.js"
 import { compensations, entryOf, type Turn } from "../execution/data.js"

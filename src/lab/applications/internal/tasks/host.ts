@@ -177,7 +177,9 @@ export const nodeOf = (
       if (text === undefined) return yield* new OutcomeUnknown({ reason: "Deadline" })
       const outcome = records.outcome.decode(bytesOf(text))
       onOutcome(wait, outcome)
-      if (outcome._tag !== "Refused" || outcome.reason === "Unknown" || outcome.reason === "Misuse") return withHashes(outcome, request)
+      if (outcome._tag !== "Refused" || outcome.reason === "Unknown" || outcome.reason === "Misuse") {
+        return withHashes(outcome, request)
+      }
       return yield* new Refused({ reason: outcome.reason, detail: outcome.detail })
     })
   const store = part<ActorStoreService>({ partitions: 1, ...storeOfQueries(() => sandbox, types) })

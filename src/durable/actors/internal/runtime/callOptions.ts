@@ -1,6 +1,6 @@
 /** The options of a call, and their checks. */
 import type * as Duration from "effect/Duration"
-import { ownCode } from "../runtime/ownCode.js"
+import { ownCode } from "./ownCode.js"
 
 /**
  * How often a call takes effect if the code that makes it runs again, as a task, a job, an activity or a handler may. There, a
