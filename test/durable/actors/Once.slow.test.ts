@@ -1,5 +1,5 @@
 /** Ordinary programs with their options are right in each place: without a fault, after one failure, and after a kill. */
-import { Clock, Effect, Schedule, Schema } from "effect"
+import { Clock, Effect, Random, Schedule, Schema } from "effect"
 import { DurableActor, Task } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import { describe, expect } from "vitest"
@@ -38,7 +38,7 @@ const programs = {
   "ten equal sales are credited, although an attempt skips the settled ones": (fault) => {
     const open = new Set(range(10))
     const work = Effect.gen(function*() {
-      for (const id of [...open]) {
+      for (const id of open) {
         yield* post(Book, "x", "note 999", { once: `sale ${id}` })
         if (id === 4) yield* fault
         open.delete(id)
@@ -59,7 +59,7 @@ const programs = {
   "the loop of an agent keeps the first text of each turn": (fault) => {
     const turn = (number) =>
       Effect.gen(function*() {
-        yield* call(Book, "x", `note ${number} ${crypto.randomUUID()}`, { once: `turn ${number}` })
+        yield* call(Book, "x", `note ${number} ${yield* Random.nextInt}`, { once: `turn ${number}` })
         if (number === 1) yield* fault
       })
     const check = Effect.map(written(), (all) => expect(all.map((one) => one[0])).toEqual(["0", "1", "2"]))
@@ -94,7 +94,7 @@ const outsideOfHandlers = {
     const work = Effect.gen(function*() {
       const parts = (words, other) => ["x", other].map((id) => DurableActor.part(Book, id, request(words)))
       yield* DurableActor.transaction(parts("pass", "y"))
-      yield* DurableActor.transaction(parts(`note ${yield* now}`, crypto.randomUUID()), { once: "order" })
+      yield* DurableActor.transaction(parts(`note ${yield* now}`, String(yield* Random.nextInt)), { once: "order" })
       yield* fault
     })
     return { work, check: Effect.map(written(), (all) => expect(all).toHaveLength(1)) }
