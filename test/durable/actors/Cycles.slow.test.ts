@@ -3,12 +3,14 @@ import { describe, expect } from "vitest"
 import { scaled } from "../../scale.js"
 import { call, message, notes, outcomeOf, post, puppet, range, story, together, work } from "./stage.js"
 
+const once = { once: "relay" }
+
 /** `pass a b` asks a, which asks b. The answer is that of the last actor, or the reason why it has none. */
 const relay = (wrap = (effect) => effect) => {
   const Relay = puppet("Relay", {
     pass: (_, path) => {
       const [next, ...rest] = path.split(" ")
-      return next === "" ? "end" : Effect.delay(outcomeOf(wrap(call(Relay, next, `pass ${rest.join(" ")}`))), 50)
+      return next === "" ? "end" : Effect.delay(outcomeOf(wrap(call(Relay, next, `pass ${rest.join(" ")}`, once))), 50)
     }
   })
   return Relay
@@ -59,7 +61,7 @@ for (const hosts of ["a", "abc"]) {
 story("a cycle through a call that waits behind a send fails at once", function*({ host }) {
   const Relay = puppet("Relay", {
     send: (self) => self.send(Relay, "y", message("ask x")),
-    ask: (_, id) => Effect.delay(outcomeOf(call(Relay, id, "note end")), 50)
+    ask: (_, id) => Effect.delay(outcomeOf(call(Relay, id, "note end", once)), 50)
   })
   const a = yield* host("a", [Relay])
   yield* a.run(call(Relay, "x", "send"))
@@ -88,8 +90,8 @@ for (
 describe("there is no cycle", () => {
   story("if many actors wait for one slow actor", function*({ host }) {
     const Relay = puppet("Relay", {
-      slow: () => Effect.tap(outcomeOf(call(Relay, "last", "note end")), Effect.sleep(2_000)),
-      ask: () => outcomeOf(call(Relay, "hub", "slow"))
+      slow: () => Effect.tap(outcomeOf(call(Relay, "last", "note end", once)), Effect.sleep(2_000)),
+      ask: () => outcomeOf(call(Relay, "hub", "slow", once))
     })
     const a = yield* host("a", [Relay])
     expect(yield* a.run(together(range(4), (n) => Effect.delay(call(Relay, `${n}`, "ask"), 100 * n)))).toEqual(
@@ -107,10 +109,10 @@ describe("there is no cycle", () => {
         const answers = []
         const Relay = puppet("Relay", {
           start: () => {
-            const ask = outcomeOf(call(Relay, words === "back" ? "y" : "x", words))
+            const ask = outcomeOf(call(Relay, words === "back" ? "y" : "x", words, once))
             return Effect.andThen(fork(Effect.map(ask, (answer) => answers.push(answer))), Effect.sleep(millis))
           },
-          back: () => outcomeOf(call(Relay, "x", "note back"))
+          back: () => outcomeOf(call(Relay, "x", "note back", once))
         })
         const a = yield* host("a", [Relay])
         yield* Effect.andThen(a.run(call(Relay, "x", "start")), Effect.sleep(1_000))
@@ -121,8 +123,8 @@ describe("there is no cycle", () => {
 
   story("through a call that its step has given up", function*({ caller, host }) {
     const Relay = puppet("Relay", {
-      impatient: () => Effect.all([outcomeOf(Effect.timeout(call(Relay, "y", "pass"), 100)), Effect.sleep(4_000)]),
-      back: () => Effect.delay(outcomeOf(call(Relay, "x", "note end")), 1_000)
+      impatient: () => Effect.all([outcomeOf(Effect.timeout(call(Relay, "y", "pass", once), 100)), Effect.sleep(4_000)]),
+      back: () => Effect.delay(outcomeOf(call(Relay, "x", "note end", once)), 1_000)
     })
     const [a, b] = [yield* host("a", [Relay]), yield* caller("b", [Relay])]
     yield* Effect.forkChild(Effect.delay(a.run(call(Relay, "x", "impatient")), 50))
@@ -132,7 +134,7 @@ describe("there is no cycle", () => {
   story("if a job asks its actor", function*({ host }) {
     const Relay = puppet("Relay", {
       run: (self) => self.run(work("back")),
-      back: () => outcomeOf(call(Relay, "x", "note back"))
+      back: () => outcomeOf(call(Relay, "x", "note back", once))
     })
     const a = yield* host("a", [Relay])
     yield* a.run(call(Relay, "x", "run"))

@@ -24,7 +24,7 @@ const makeShop = (options = relaxed, down = new Set(["hold"])) => {
     checked: (self, texts) => texts.split(" ").forEach((text) => self.send(Wallet, "ann", request(`check ${text}`))),
     idle: (self) => self.send(Wallet, "ann", message("pass")),
     refused: (self, count) => range(Number(count)).forEach(() => self.send(Wallet, "ann", request("refuse"))),
-    tell: (_, text) => Effect.map(outcomeOf(post(Wallet, "ann", `do ${text}`)), (outcome) => outcome ?? "told")
+    tell: (_, text) => Effect.map(outcomeOf(post(Wallet, "ann", `do ${text}`, { once: "do" })), (outcome) => outcome ?? "told")
   })
   const at = (node) => ({
     order: (words, id = "o1") => Effect.tap(node.run(call(Order, id, words)), Effect.sleep(2_000)),
@@ -204,7 +204,7 @@ describe("with strict order, which is the default", () => {
   story("a tell of one task that has become a dead letter holds back no other task", function*({ host }) {
     const { Wallet } = makeShop(strict)
     const Pay = Task.make("Pay", { payload: { text: Schema.String } })
-    const a = yield* host("a", [Wallet, Pay.on(({ text }) => post(Wallet, "ann", `do ${text}`))])
+    const a = yield* host("a", [Wallet, Pay.on(({ text }) => post(Wallet, "ann", `do ${text}`, { once: "do" }))])
     yield* Effect.all([a.run(Task.add(Pay, { text: "hold" })), Effect.sleep(3_000)])
     yield* a.run(Effect.forEach(range(100), () => Task.add(Pay, { text: "other" })))
     expect([(yield* later(a.run(notes(Wallet, "ann")))).length, (yield* a.run(deadLetters)).length]).toEqual([100, 1])

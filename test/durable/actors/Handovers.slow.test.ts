@@ -78,7 +78,7 @@ describe("a running attempt of a job", () => {
   story("calls only after the earlier sends of its actor, also from the former owner", function*(stage) {
     const { next, old, Shop } = yield* pair(stage, () => ({
       start: (self) => (self.send(Shop, stranger, message("note sent")), self.run(work("late"))),
-      late: () => Effect.asVoid(Effect.delay(post(Shop, stranger, "note called"), 2_000))
+      late: () => Effect.asVoid(Effect.delay(post(Shop, stranger, "note called", { once: "note" }), 2_000))
     }))
     const operator = (action) => Effect.flatMap(DurableActor.ref(Shop, stranger), action)
     yield* next.run(Effect.andThen(operator(DurableActors.pause), call(Shop, "x", "start")))
@@ -179,7 +179,7 @@ describe("a running handler", () => {
   story("of the last host can call an actor in another partition", function*({ host }) {
     const Shop = puppet("Shop", {
       send: (self) => self.send(Shop, "x", message("slow")),
-      slow: () => Effect.delay(call(Shop, stranger, `note ${++runs}`), 2_000)
+      slow: () => Effect.delay(call(Shop, stranger, `note ${++runs}`, { once: "note" }), 2_000)
     })
     let runs = 0
     const a = yield* host("a", [Shop], options)
@@ -287,7 +287,7 @@ for (const swaps of [false, true]) {
           Effect.gen(function*() {
             const attempt = attempts.set(name, (attempts.get(name) ?? 0) + 1).get(name)
             for (const step of (swaps ? attempt : Number(name)) % 2 === 0 ? [1, 2] : [2, 1]) {
-              yield* Effect.delay(post(Shop, id, `note ${name} step ${step}`), 700 * (1 + Number(name) % 3))
+              yield* Effect.delay(post(Shop, id, `note ${name} step ${step}`, { once: `step ${step}` }), 700 * (1 + Number(name) % 3))
             }
             return attempt === 1 && Number(name) % 4 === 0 ? yield* Effect.fail("broken") : `${name} done`
           })
@@ -310,17 +310,8 @@ for (const swaps of [false, true]) {
         (all) => all.flat().length === 0
       )
       for (let seconds = 0; seconds < 60 && !(yield* isOver); seconds++) yield* Effect.sleep(1_000)
-      const handled = yield* found
-
-      // an attempt that begins with the call that the interrupted one has not made is refused, and its job is given up
-      const givenUp = swaps ? names.filter((name) => !handled.includes(`${name} done`)) : []
-      const ofOthers = (all) => all.filter((note) => !givenUp.includes(note.split(" ")[0]))
-      expect([ofOthers(handled), yield* stage.keys("jobs")]).toEqual([ofOthers(expected), []])
-      expect(handled).toEqual([...new Set(handled)])
-      const letters = yield* client.run(deadLetters)
-      expect(letters.map(({ cause }) => cause)).toEqual(givenUp.map(() => expect.stringContaining("has not repeated")))
-      const jobNotes = (yield* stage.keys("counters")).filter((key) => /^~(job|failures)\//.test(key))
-      expect(jobNotes).toHaveLength(givenUp.length)
+      expect([yield* found, yield* stage.keys("jobs"), yield* client.run(deadLetters)]).toEqual([expected, [], []])
+      expect((yield* stage.keys("counters")).filter((key) => /^~(job|failures)\//.test(key))).toEqual([])
     },
     { seeds: scaled(2) }
   )

@@ -3,7 +3,7 @@ import { expect } from "vitest"
 import { call, message, notes, outcomeOf, post, puppet, range, story, together, work } from "./stage.js"
 
 const Ledger = puppet("Ledger")
-const pay = (id) => Effect.ignore(post(Ledger, id, "note paid"))
+const pay = (id) => Effect.ignore(post(Ledger, id, "note paid", { once: "pay" }))
 
 const handlers = {
   "in a finalizer": (id) => Effect.ensuring(Effect.sleep(5_000), pay(id)),
@@ -24,13 +24,13 @@ for (const [name, handler] of Object.entries(handlers)) {
   })
 }
 
-story("the automatic keys behind a relay last as long as their job", function*({ host }) {
+story("the keys behind a relay last as long as their job", function*({ host }) {
   const Relay = puppet("Relay", { relay: () => pay("x") })
   const Shop = puppet(
     "Shop",
     {
       start: (self) => self.run(work("job")),
-      job: () => Effect.andThen(call(Relay, "r", "relay"), Effect.fail("down"))
+      job: () => Effect.andThen(call(Relay, "r", "relay", { once: "relay" }), Effect.fail("down"))
     },
     { jobOptions: { Work: { retry: Schedule.max([Schedule.spaced(8_000), Schedule.recurs(2)]) } } }
   )

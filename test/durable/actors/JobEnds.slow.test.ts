@@ -20,7 +20,7 @@ const planned = (plans, retry = Schedule.spaced(1_000)) => {
         Effect.gen(function*() {
           const plan = plans[attempts.length]
           attempts.push(plan)
-          for (const text of plan) yield* post(Bank, "x", `note ${text}`)
+          for (const text of plan) yield* post(Bank, "x", `note ${text}`, { once: text })
           return attempts.length < plans.length ? yield* Effect.fail("broken") : "done"
         })
     },
@@ -29,24 +29,15 @@ const planned = (plans, retry = Schedule.spaced(1_000)) => {
   return { attempts, Shop }
 }
 
-describe("an equal call of a job takes effect once", () => {
-  // a new call that comes before the earlier ones have been repeated is refused, and the job is given up
-  const cases = [
-    [["AB", "B"], "AB", ["done"]],
-    [["AB", "BAC"], "ABC", ["done"]],
-    [["A", "AA", "AABA"], "AABA", ["done"]],
-    [["AB", "CD"], "AB", []],
-    [["A", "AA", "BAAA"], "AA", []]
-  ]
-  for (const [plans, handled, result] of cases) {
+describe("a named call of a job takes effect once", () => {
+  for (const [plans, handled] of [[["AB", "B"], "AB"], [["AB", "BAC"], "ABC"], [["AB", "CD"], "ABCD"]]) {
     story(`if its attempts call ${plans} at one owner after another`, function*({ host, keys }) {
       const { Shop } = planned(plans)
       const a = yield* host("a", [Shop, Bank])
       yield* a.run(call(Shop, "x", "run"))
       yield* Effect.all([Effect.delay(a.stop, 500), a.restart(), Effect.sleep(3_000)])
-      expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([result, [...handled]])
-      if (result.length > 0) expect(yield* jobNotes(keys)).toEqual([])
-      else expect(yield* keys("dead_letters")).toHaveLength(1)
+      expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["done"], [...handled]])
+      expect(yield* jobNotes(keys)).toEqual([])
     })
   }
 
@@ -64,7 +55,7 @@ describe("an equal call of a job takes effect once", () => {
       class Add extends Actor.Message("Add", { [field]: Schema.Int }) {}
       const Sum = DurableActor.make("Sum", { messages: [Add], state: Schema.Int, initial: () => 0, ...options })
         .on({ Add: (sum, add) => (handled.push(add[field]), sum + add[field]) })
-      const job = () => Effect.andThen(tell(Sum, "x", new Add({ [field]: 5 })), end)
+      const job = () => Effect.andThen(tell(Sum, "x", new Add({ [field]: 5 }), { once: "add" }), end)
       return [puppet("Shop", { run: (self) => self.run(work("job")), job }), Sum]
     }
     const before = release("cents", {}, Effect.fail("broken"))
@@ -85,21 +76,21 @@ describe("a call that had no effect leaves its key to its repetition", () => {
     const Bank = puppet("Bank", {
       pay: (_, text) => isBusy(text) ? Effect.fail("busy") : text,
       claim: (_, text) => isBusy(text) ? undefined : text,
-      gateway: (_, words) => Effect.asVoid(call(Bank, "x", words))
+      gateway: (_, words) => Effect.asVoid(call(Bank, "x", words, { once: "relay" }))
     })
     return Bank
   }
   const cases = {
     "after a declared failure": [(ask) => retried(ask("pay A")), "A"],
     "after an answer": [(ask) => Effect.repeat(ask("claim A"), { until: (answer) => answer === "A" }), "A"],
-    "before other calls": [(ask) => Effect.all([retried(ask("pay A")), ask("note B"), ask("pay A")]), "ABA"],
+    "before other calls": [(ask) => Effect.all([retried(ask("pay A")), ask("note B"), ask("pay A", "again")]), "ABA"],
     "beside another call": [
       (ask) => together("AB", (text) => Effect.delay(retried(ask(`pay ${text}`)), text === "A" ? 0 : 6)),
       "AB"
     ],
-    "beside an equal call": [(ask) => together("AA", (text) => retried(ask(`pay ${text}`))), "AA"],
-    "behind a gateway": [(ask) => retried(ask("gateway pay A", "y")), "A"],
-    "unless its own calls had one": [(ask) => Effect.replicateEffect(ask("gateway note A", "y"), 2), "AA"]
+    "beside an equal call": [(ask) => together(["first", "second"], (name) => retried(ask("pay A", name))), "AA"],
+    "behind a gateway": [(ask) => retried(ask("gateway pay A", "pay", "y")), "A"],
+    "unless its own calls had one": [(ask) => Effect.replicateEffect(ask("gateway note A", "note", "y"), 2), "A"]
   }
   for (const [name, [calls, handled]] of Object.entries(cases)) {
     for (const words of ["run", "twice"]) {
@@ -110,7 +101,7 @@ describe("a call that had no effect leaves its key to its repetition", () => {
           run: (self) => self.run(work("twice")),
           twice: () =>
             Effect.flatMap(
-              calls((words, id = "x") => call(Bank, id, words)),
+              calls((words, once = words, id = "x") => call(Bank, id, words, { once })),
               () => ++runs === 1 ? Effect.die("lost") : Effect.succeed("done")
             )
         })

@@ -7,74 +7,49 @@ import { call, deadLetters, message, notes, post, puppet, story, work } from "./
 const resend = (node, { key }, options?) => node.run(Effect.catch(DurableActors.resend(key, options), Effect.succeed))
 const refusal = (pattern) => ({ reason: "Unsupported", detail: expect.stringMatching(pattern) })
 
-describe("a job and a migration", () => {
+describe("a job that has called continues after a migration, and does not repeat its call", () => {
   const toCents = (one) => new one.constructor({ script: one.script, text: `${one.text}00` })
-  const retries = { retry: Schedule.spaced(500), onGiveUp: () => message("note refund") }
 
   /** The job deposits 5 and fails. Then a release starts in which the type `migrated` counts in cents. */
-  const deploy = function*({ host }, migrated, { Work = retries, calls = true, convert = toCents, ...rest } = {}) {
-    const world = { isDown: true }
+  const deploy = function*({ host }, migrated, retry) {
     const releaseOf = (earlier?) => {
       const versionOf = (name) =>
         earlier && name === migrated &&
-        { version: 2, migration: { from: earlier[name], state: (all) => all, ...convert && { message: convert } } }
+        { version: 2, migration: { from: earlier[name], state: (all) => all, message: toCents } }
       const Bank = puppet("Bank", {}, versionOf("Bank") || {})
       const Shop = puppet(
         "Shop",
         {
-          start: (self) => self.run(work("pay 5"), { name: "n" }),
+          start: (self) => self.run(work("pay 5")),
           pay: (_, text) =>
-            Effect.gen(function*() {
-              const cents = versionOf("Bank") && convert ? "00" : ""
-              if (calls || earlier) yield* call(Bank, "b", `note ${text}${cents}`)
-              if (world.isDown) yield* Effect.fail("down")
-            })
+            Effect.andThen(
+              call(Bank, "b", `note ${text}${versionOf("Bank") ? "00" : ""}`, { once: "pay" }),
+              earlier ? Effect.succeed("done") : Effect.fail("down")
+            )
         },
-        { jobOptions: { Work }, ...rest, ...versionOf("Shop") }
+        { jobOptions: { Work: { retry } }, ...versionOf("Shop") }
       )
       return { Bank, Shop }
     }
     const first = releaseOf()
     const a = yield* host("a", Object.values(first))
-    yield* Effect.all([a.run(post(first.Shop, "x", rest.onWake ? "pass" : "start")), Effect.sleep(800), a.stop])
+    yield* Effect.all([a.run(post(first.Shop, "x", "start")), Effect.sleep(800), a.stop])
     const { Bank, Shop } = releaseOf(first)
     const b = yield* host("b", [Bank, Shop])
-    return { b, deposits: Effect.delay(b.run(notes(Bank, "b")), 2_000), Shop, world }
+    return { b, outcome: Effect.delay(b.run(Effect.all([notes(Bank, "b"), notes(Shop, "x"), deadLetters])), 2_000) }
   }
 
   for (const migrated of ["Bank", "Shop"]) {
-    for (const [kind, Work] of Object.entries({ waiting: retries, dead: { retry: Schedule.recurs(1) } })) {
-      story(`a ${kind} job that has called needs force after a migration of ${migrated}`, function*(stage) {
-        const { b, deposits, Shop, world } = yield* deploy(stage, migrated, { Work })
-        expect([yield* deposits, yield* b.run(notes(Shop, "x"))]).toEqual([["5"], []])
-        const [letter] = yield* b.run(deadLetters)
-        expect([letter.needsForce, yield* resend(b, letter)]).toMatchObject([true, refusal(`${migrated}.*migrated`)])
-        yield* Effect.andThen(resend(b, letter, { force: true }), Effect.sleep(700))
-        world.isDown = false
-        expect(yield* deposits).toEqual(["5", "500"])
-        expect((yield* b.run(deadLetters)).filter(({ needsForce }) => needsForce)).toEqual([])
-      })
-    }
-  }
+    story(`if it waits while ${migrated} is migrated`, function*(stage) {
+      const { outcome } = yield* deploy(stage, migrated, Schedule.spaced(500))
+      expect(yield* outcome).toEqual([["5"], ["done"], []])
+    })
 
-  story("force repeats each call once, also one that the migration has not changed", function*(stage) {
-    const { b, deposits } = yield* deploy(stage, "Shop", { convert: (one) => one })
-    const [letter] = yield* Effect.andThen(deposits, b.run(deadLetters))
-    const refused = yield* resend(b, letter)
-    yield* Effect.all([resend(b, letter, { force: true }), deposits, b.stop, b.restart()])
-    expect([yield* deposits, refused]).toMatchObject([["5", "5"], refusal(/Bank.*takes effect again/)])
-  })
-
-  story("onWake does not start such a job again", function*(stage) {
-    const { b, deposits, Shop } = yield* deploy(stage, "Bank", { onWake: () => message("start") })
-    yield* Effect.andThen(deposits, b.run(notes(Shop, "x")))
-    expect([yield* deposits, yield* b.run(deadLetters)]).toMatchObject([["5"], [{ needsForce: true }]])
-  })
-
-  for (const [options, expected] of [[{ calls: false }, "500"], [{ convert: false }, "5"]]) {
-    story(`a job continues with ${JSON.stringify(options)}`, function*(stage) {
-      const { b, deposits } = yield* deploy(stage, "Bank", options)
-      expect([yield* deposits, yield* b.run(deadLetters)]).toEqual([[expected], []])
+    story(`if it is a dead letter while ${migrated} is migrated`, function*(stage) {
+      const { b, outcome } = yield* deploy(stage, migrated, Schedule.recurs(1))
+      const [letter] = yield* b.run(deadLetters)
+      expect([letter.needsForce, yield* resend(b, letter)]).toEqual([false, true])
+      expect(yield* outcome).toEqual([["5"], ["done"], []])
     })
   }
 })
@@ -86,7 +61,7 @@ describe("a dead letter after keyLifetime", () => {
       {
         send: (self) => self.send(Shop, "y", message("pay")),
         repeat: (self) => self.remind("r", { every: 30_000 }, message("pay")),
-        pay: () => Effect.andThen(Effect.orDie(call(Shop, "bank", world.call)), Effect.die("down"))
+        pay: () => Effect.andThen(Effect.orDie(call(Shop, "bank", world.call, { once: "pay" })), Effect.die("down"))
       },
       { order: "relaxed", supervision: Supervision.resume }
     )
@@ -116,7 +91,7 @@ describe("a dead letter after keyLifetime", () => {
         pay: () =>
           ++attempts > 1
             ? Effect.die("down")
-            : Effect.andThen(Effect.orDie(call(Shop, "bank", "note 5")), Effect.never)
+            : Effect.andThen(Effect.orDie(call(Shop, "bank", "note 5", { once: "pay" })), Effect.never)
       },
       { order: "relaxed", supervision: Supervision.resume }
     )
@@ -147,7 +122,7 @@ describe("a retry without force pays once", () => {
       slow: () => Effect.sleep(15_000),
       pay: (_, key) =>
         Effect.flatMap(
-          Effect.orDie(call(Shop, "bank", "note 5", key ? { key } : {})),
+          Effect.orDie(call(Shop, "bank", "note 5", key ? { key } : { once: "pay" })),
           () => world.isDown ? Effect.die("down") : Effect.void
         )
     }, {
@@ -208,7 +183,7 @@ describe("a retry without force pays once", () => {
 story("a retry without force stops if its keys expire between its attempts", function*({ host }) {
   let pause = 0
   const Shop = puppet("Shop", {
-    pay: () => Effect.all([Effect.orDie(call(Shop, "bank", "note 5")), Effect.sleep(pause), Effect.die("down")])
+    pay: () => Effect.all([Effect.orDie(call(Shop, "bank", "note 5", { once: "pay" })), Effect.sleep(pause), Effect.die("down")])
   })
   const a = yield* host("a", [Shop], { keyLifetime: 10_000 })
   yield* a.run(post(Shop, "x", "pay"))

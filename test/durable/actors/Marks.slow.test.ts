@@ -47,9 +47,9 @@ for (const way of ["directly", "through another actor"]) {
     `a call that has crashed does not repeat what it has paid ${way}, however late it is repeated`,
     function*({ host, keys }) {
       let runs = 0
-      const pay = Effect.asVoid(Effect.orDie(call(Bank, "x", "note paid")))
+      const pay = Effect.asVoid(Effect.orDie(call(Bank, "x", "note paid", { once: "pay" })))
       const Relay = puppet("Relay", { pay: () => pay })
-      const payment = way === "directly" ? pay : Effect.orDie(call(Relay, "x", "pay"))
+      const payment = way === "directly" ? pay : Effect.orDie(call(Relay, "x", "pay", { once: "pay" }))
       const Shop = puppet("Shop", {
         buy: () => Effect.andThen(payment, ++runs === 1 ? Effect.die("later") : Effect.succeed("sold"))
       })
@@ -67,7 +67,7 @@ for (const way of ["directly", "through another actor"]) {
 
 story("the payment of a call that is never repeated shrinks to a mark, which a purge removes", function*(stage) {
   const outcomes = []
-  const pay = Effect.map(outcomeOf(call(Bank, "x", "note paid")), (outcome) => outcomes.push(outcome))
+  const pay = Effect.map(outcomeOf(call(Bank, "x", "note paid", { once: "pay" })), (outcome) => outcomes.push(outcome))
   const Shop = puppet("Shop", { buy: () => Effect.andThen(pay, Effect.die("later")) })
   const a = yield* stage.host("a", [Bank, Shop], slow)
   const buy = (host) => host.run(outcomeOf(call(Shop, "x", "buy", { key: "order" })))

@@ -36,7 +36,7 @@ story("each call of a handler waits until the earlier steps of its actor are dur
   let arrivals = 0
   const Relay = puppet("Relay", {
     arrive: () => void arrivals++,
-    forward: () => Effect.orDie(call(Relay, "to", "arrive"))
+    forward: () => Effect.orDie(call(Relay, "to", "arrive", { eachAttempt: true }))
   })
   commitMillis = 0
   const node = yield* host("a", [Relay])

@@ -15,10 +15,10 @@ const shopOf = (world, options = {}) => {
     job: (self, text) => self.run(work(text)),
     result: (self, text) => self.run(work(`return ${text}`)),
     return: (_, text) => message(text),
-    nested: (_, text) => call(Shop, "clerk", text),
+    nested: (_, text) => call(Shop, "clerk", text, { once: "clerk" }),
     pay: (_, key) =>
       world.failsEarly ? Effect.die("down") : Effect.flatMap(
-        Effect.orDie(call(Shop, world.bank ?? "bank", "note 5", key ? { key } : {})),
+        Effect.orDie(call(Shop, world.bank ?? "bank", "note 5", key ? { key } : { once: "pay" })),
         () => world.isDown ? Effect.die("down") : Effect.succeed("paid")
       )
   }, options)
@@ -78,7 +78,7 @@ story("the host of the called actor has a shorter keyLifetime", function*({ host
 
 story("the restarts of a tell end before its keys expire", function*({ host }) {
   const Shop = puppet("Shop", {
-    pay: () => Effect.all([Effect.orDie(call(Shop, "bank", "note 5")), Effect.sleep(4_000), Effect.die("down")])
+    pay: () => Effect.all([Effect.orDie(call(Shop, "bank", "note 5", { once: "pay" })), Effect.sleep(4_000), Effect.die("down")])
   })
   const a = yield* host("a", [Shop], { keyLifetime: 10_000, timeout: 60_000 })
   yield* a.run(post(Shop, "x", "pay"))

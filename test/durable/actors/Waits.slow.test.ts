@@ -99,7 +99,7 @@ story("a call behind a slow send does not keep a slow node busy", function*({ ho
   const Shop = puppet("Shop", {
     slow: () => Effect.as(Effect.sleep("1 hour"), "slow"),
     send: (self) => self.send(Shop, "y", message("slow")),
-    ask: () => Effect.orDie(call(Shop, "y", "note asked"))
+    ask: () => Effect.orDie(call(Shop, "y", "note asked", { once: "note" }))
   })
   const a = yield* host("a", [Shop], { lostAfter: "1 hour", stepTimeout: "2 hours", timeout: "2 hours" })
   yield* a.run(call(Shop, "x", "send"))

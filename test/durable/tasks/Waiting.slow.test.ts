@@ -147,7 +147,7 @@ describe("onGiveUp", () => {
 story("the keys of its calls last while it waits", function*({ host }) {
   const Bank = puppet("Bank")
   const credit = (_, attempt) =>
-    Effect.andThen(call(Bank, "ann", "note paid"), attempt === 1 ? Effect.fail("x") : Effect.void)
+    Effect.andThen(call(Bank, "ann", "note paid", { once: "pay" }), attempt === 1 ? Effect.fail("x") : Effect.void)
   const p = probe({ retry: Schedule.spaced("50 hours") }, credit)
   const types = [...p.types, Bank]
   const a = yield* host("a", types, { lostAfter: "4 hours", timeout: "1 hour" })

@@ -78,7 +78,7 @@ describe("self.transaction", () => {
     let attempts = 0
     const Worker = puppet("Worker", {
       start: (self) => self.run(work("job")),
-      job: () => Effect.flatMap(call(Order, "o", "pay 1"), () => ++attempts < 3 ? Effect.fail("again") : Effect.void)
+      job: () => Effect.flatMap(call(Order, "o", "pay 1", { once: "pay" }), () => ++attempts < 3 ? Effect.fail("again") : Effect.void)
     })
     const a = yield* stage.host("a", [Wallet, Order, Worker])
     yield* a.run(call(Worker, "w", "start"))
@@ -217,17 +217,15 @@ describe("the transaction of a job", () => {
     let attempts = 0
     const Worker = workerOf(() =>
       Effect.gen(function*() {
-        if (++attempts === 2) yield* move("ann", "cy", 1)
-        const answers = yield* Effect.all([move("ann", "bob", 10), move("ann", "bob", 10)])
+        if (++attempts === 2) yield* move("ann", "cy", 1, { once: "tip" })
+        const answers = yield* Effect.forEach(["first", "second"], (once) => move("ann", "bob", 10, { once }))
         return attempts < 3 ? yield* Effect.fail("again") : answers.map(([left]) => left).join()
       })
     )
     const a = yield* stage.host("a", [Wallet, Worker])
-    // a transaction that creates an actor would have to follow the repetitions
-    yield* a.run(move("dan", "cy", 1))
     yield* a.run(call(Worker, "w", "start"))
     expect([yield* later(a.run(notes(Worker, "w"))), yield* a.run(audit("ann", "bob", "cy"))])
-      .toEqual([["90,80"], [79, 120, 102]])
+      .toEqual([["90,80"], [79, 120, 101]])
   })
 
   story("takes effect once if the next attempt lists its parts in another order", function*(stage) {
@@ -235,8 +233,8 @@ describe("the transaction of a job", () => {
     const parts = [debit("ann", 1), debit("bob", 2)]
     const Worker = workerOf(() =>
       ++attempts === 1
-        ? Effect.andThen(transaction(parts), Effect.fail("again"))
-        : Effect.map(transaction(parts.toReversed()), String)
+        ? Effect.andThen(transaction(parts, { once: "debit" }), Effect.fail("again"))
+        : Effect.map(transaction(parts.toReversed(), { once: "debit" }), String)
     )
     const a = yield* stage.host("a", [Wallet, Worker])
     yield* a.run(call(Worker, "w", "start"))
@@ -247,7 +245,7 @@ describe("the transaction of a job", () => {
     let attempts = 0
     const Worker = workerOf(() =>
       Effect.gen(function*() {
-        yield* Effect.retry(Effect.delay(move("ann", "bob", 150), 400), { times: 9 })
+        yield* Effect.retry(Effect.delay(move("ann", "bob", 150, { once: "move" }), 400), { times: 9 })
         return ++attempts < 2 ? yield* Effect.fail("again") : "done"
       })
     )

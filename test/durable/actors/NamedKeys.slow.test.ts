@@ -1,18 +1,19 @@
+/** The keys that calls get from `once`: what repeats them, and how long they last. */
 import { Effect, Schedule, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
-import { isCountsKey } from "synod/durable/actors/internal/rows/rowKeys"
 import { describe, expect } from "vitest"
 import { ask } from "./bank.js"
 import { call, deadLetters, message, notes, outcomeOf, post, puppet, range, story, work } from "./stage.js"
 
 const Bank = puppet("Bank", { slow: (_, text) => Effect.as(Effect.sleep(1_500), text) })
+const once = { once: "pay" }
 const starts = { handler: (script) => script, job: (script) => `run ${script}` }
 const run = (self, script) => self.run(work(script))
 
 for (const [place, start] of Object.entries(starts)) {
   story(`Effect.retry in a ${place} repeats a call whose outcome is unknown with the same key`, function*({ host }) {
     let attempts = 0
-    const pay = Effect.suspend(() => (attempts++, call(Bank, "x", "slow paid", { timeout: 1_000 })))
+    const pay = Effect.suspend(() => (attempts++, call(Bank, "x", "slow paid", { ...once, timeout: 1_000 })))
     const Shop = puppet("Shop", { run, pay: () => Effect.orDie(Effect.retry(pay, { times: 5 })) })
     const a = yield* host("a", [Shop, Bank])
     yield* Effect.andThen(a.run(call(Shop, "x", start("pay"))), Effect.sleep(5_000))
@@ -20,18 +21,18 @@ for (const [place, start] of Object.entries(starts)) {
     expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["paid"], ["paid"]])
   })
 
-  story(`a ${place} that repeats an answered call makes a new one`, function*({ host }) {
-    const Shop = puppet("Shop", { run, pay: () => Effect.replicateEffect(call(Bank, "x", "note paid"), 2) })
+  story(`a ${place} that repeats a call with eachAttempt makes a new one`, function*({ host }) {
+    const Shop = puppet("Shop", { run, pay: () => Effect.replicateEffect(call(Bank, "x", "note paid", { eachAttempt: true }), 2) })
     const a = yield* host("a", [Shop, Bank])
     yield* Effect.andThen(a.run(call(Shop, "x", start("pay"))), Effect.sleep(500))
     expect(yield* a.run(notes(Bank, "x"))).toEqual(["paid", "paid"])
   })
 
-  story(`the automatic keys of a ${place} go long before those of users`, function*({ host, keys }) {
-    const Shop = puppet("Shop", { run, pay: () => call(Bank, "x", "note paid") })
+  story(`the named keys of a ${place} go long before those of users`, function*({ host, keys }) {
+    const Shop = puppet("Shop", { run, pay: () => call(Bank, "x", "note paid", once) })
     const a = yield* host("a", [Shop, Bank], { sessionLifetime: 10_000, lostAfter: 20_000 })
     yield* a.run(Effect.all([call(Shop, "x", start("pay")), call(Bank, "x", "note own", { key: "k" })]))
-    expect(yield* Effect.delay(keys("keys"), 60_000)).toHaveLength(place === "job" ? 3 : 2) // a job has counts too
+    expect(yield* Effect.delay(keys("keys"), 60_000)).toHaveLength(2)
     yield* Effect.sleep(60_000)
     expect([(yield* keys("keys")).length, (yield* keys("expiry")).length]).toEqual([1, 1])
     yield* a.run(call(Bank, "x", "note own", { key: "k" }))
@@ -40,25 +41,25 @@ for (const [place, start] of Object.entries(starts)) {
 }
 
 story("a call that Effect.timeout has interrupted is repeated with the same key", function*({ host }) {
-  const pay = Effect.timeout(call(Bank, "x", "slow paid"), 1_000)
+  const pay = Effect.timeout(call(Bank, "x", "slow paid", once), 1_000)
   const Shop = puppet("Shop", { pay: () => Effect.orDie(Effect.retry(pay, { times: 5 })) })
   const a = yield* host("a", [Shop, Bank])
   expect(yield* a.run(call(Shop, "x", "pay"))).toBe("paid")
   expect(yield* Effect.delay(a.run(notes(Bank, "x")), 5_000)).toEqual(["paid"])
 })
 
-story("another message after an unknown outcome gets a key of its own", function*({ host }) {
-  const first = Effect.ignore(call(Bank, "x", "slow first", { timeout: 1_000 }))
-  const Shop = puppet("Shop", { pay: () => Effect.andThen(first, call(Bank, "x", "slow second")) })
+story("a call with another name after an unknown outcome has its own effect", function*({ host }) {
+  const first = Effect.ignore(call(Bank, "x", "slow first", { once: "first", timeout: 1_000 }))
+  const Shop = puppet("Shop", { pay: () => Effect.andThen(first, call(Bank, "x", "slow second", { once: "second" })) })
   const a = yield* host("a", [Shop, Bank])
   expect(yield* a.run(call(Shop, "x", "pay"))).toBe("second")
 })
 
-story("the automatic key of a step that has not ended stays", function*({ host }) {
+story("the named key of a step that has not ended stays", function*({ host }) {
   let runs = 0
   const Shop = puppet("Shop", {
     send: (self) => self.send(Shop, "y", message("pay")),
-    pay: () => Effect.tap(call(Bank, "x", "note paid"), () => ++runs === 1 ? Effect.never : Effect.void)
+    pay: () => Effect.tap(call(Bank, "x", "note paid", once), () => ++runs === 1 ? Effect.never : Effect.void)
   })
   const a = yield* host("a", [Shop, Bank], { sessionLifetime: 10_000, lostAfter: 20_000 })
   yield* Effect.all([a.run(call(Shop, "x", "send")), Effect.sleep(150_000), a.stop, a.restart(), Effect.sleep(30_000)])
@@ -66,7 +67,7 @@ story("the automatic key of a step that has not ended stays", function*({ host }
 })
 
 describe("a call has its effect once", () => {
-  const deposit = Effect.orDie(call(Bank, "x", "note paid"))
+  const deposit = Effect.orDie(call(Bank, "x", "note paid", once))
   /** Runs an effect, and then crashes this many times. */
   const crashing = (times, effect) => () => Effect.tap(effect(), () => times-- > 0 ? Effect.die("later") : Effect.void)
 
@@ -81,7 +82,7 @@ describe("a call has its effect once", () => {
   story("if an actor without a state passes it on, and gets another message the second time", function*({ host }) {
     let runs = 0
     const Relay = puppet("Relay", { pay: () => Effect.asVoid(deposit) })
-    const Shop = puppet("Shop", { pay: crashing(1, () => call(Relay, "x", `pay ${++runs}`)) })
+    const Shop = puppet("Shop", { pay: crashing(1, () => call(Relay, "x", `pay ${++runs}`, once)) })
     const a = yield* host("a", [Shop, Relay, Bank])
     yield* a.run(post(Shop, "x", "pay"))
     expect([runs, yield* a.run(notes(Bank, "x"))]).toEqual([2, ["paid"]])
@@ -126,7 +127,7 @@ describe("a call has its effect once", () => {
 
 story("the key of a job's call lasts for as long as its attempts repeat it", function*({ host }) {
   let attempts = 0
-  const pay = () => Effect.andThen(call(Bank, "x", "note paid"), ++attempts < 4 ? Effect.fail("down") : Effect.void)
+  const pay = () => Effect.andThen(call(Bank, "x", "note paid", once), ++attempts < 4 ? Effect.fail("down") : Effect.void)
   const Shop = puppet(
     "Shop",
     { run, pay },
@@ -141,7 +142,7 @@ describe("the key of a job's call", () => {
   const slow = { lostAfter: "2 hours", timeout: "1 hour" }
   const shopOf = (retry, afterCall) => {
     let attempts = 0
-    const pay = () => Effect.andThen(call(Bank, "x", "note paid"), afterCall(++attempts))
+    const pay = () => Effect.andThen(call(Bank, "x", "note paid", once), afterCall(++attempts))
     return puppet("Shop", { run, pay }, { jobOptions: { Work: { retry } } })
   }
   const failsOnce = (attempt) => attempt === 1 ? Effect.fail("down") : Effect.succeed("done")
@@ -164,27 +165,15 @@ describe("the key of a job's call", () => {
     expect([yield* keys("keys"), yield* keys("expiry")]).toEqual([[], []])
   })
 
-  for (const [kind, kept] of [["waits", 271], ["makes new calls", 256]]) {
-    story(`is one of ${kept} that an endless attempt retains if it ${kind}`, function*({ host, keys }) {
-      const many = Effect.forEach(Array(270).keys(), (i) => call(Bank, "x", `note ${i}`), { concurrency: 90 })
-      const later = kind === "waits" ? Effect.void : Effect.delay(call(Bank, "x", "note late"), "40 hours")
-      const Shop = shopOf(Schedule.recurs(0), () => Effect.all([many, later, Effect.never]))
-      const a = yield* host("a", [Shop, Bank], { ...slow, jobTimeout: "9 days" })
-      yield* Effect.andThen(a.run(call(Shop, "x", "run pay")), Effect.sleep("51 hours"))
-      const ofCalls = (yield* keys("keys")).filter((key) => !isCountsKey(key))
-      expect(ofCalls).toHaveLength(kind === "waits" ? kept : kept + 1)
-    })
-  }
-
-  story("is missed by the next attempt if an endless one has lost it", function*({ host }) {
-    const many = Effect.forEach(range(270), (i) => call(Bank, "x", `note ${i}`), { concurrency: 90 })
-    const later = Effect.all([Effect.delay(call(Bank, "x", "note late"), "40 hours"), Effect.sleep("11 hours")])
-    const afterCall = (attempt) => attempt === 1 ? Effect.all([many, later, Effect.fail("down")]) : many
-    const Shop = shopOf(Schedule.recurs(1), afterCall)
+  story("lasts throughout an attempt of days with many calls", function*({ host }) {
+    const many = Effect.forEach(range(270), (i) => call(Bank, "x", `note ${i}`, { once: `${i}` }), { concurrency: 90 })
+    const late = Effect.delay(call(Bank, "x", "note late", { once: "late" }), "40 hours")
+    const first = Effect.all([many, late, Effect.sleep("11 hours"), Effect.fail("down")])
+    const Shop = shopOf(Schedule.recurs(1), (attempt) => attempt === 1 ? first : Effect.as(many, "done"))
     const a = yield* host("a", [Shop, Bank], { ...slow, jobTimeout: "9 days" })
     yield* Effect.andThen(a.run(call(Shop, "x", "run pay")), Effect.sleep("55 hours"))
-    expect(yield* a.run(notes(Bank, "x"))).toHaveLength(272)
-    expect(yield* a.run(deadLetters)).toMatchObject([{ cause: expect.stringContaining("has not repeated") }])
+    const [results, payments] = yield* a.run(notesOf(Shop))
+    expect([results, payments.length]).toEqual([["done"], 272])
   })
 })
 
@@ -196,13 +185,13 @@ for (const [place, start] of Object.entries(starts)) {
       const Audit = puppet("Audit")
       const pay = () =>
         Effect.andThen(
-          Effect.orDie(call(Audit, "x", "note tried")),
+          Effect.orDie(call(Audit, "x", "note tried", once)),
           tries++ === 0 ? Effect.fail("busy") : Effect.succeed("paid")
         )
       const Till = puppet("Till", { pay })
       const buy = () =>
         Effect.andThen(
-          Effect.retry(call(Till, "x", "pay"), { times: 2 }),
+          Effect.retry(call(Till, "x", "pay", once), { times: 2 }),
           runs++ === 0 ? Effect.die("later") : Effect.void
         )
       const Shop = puppet("Shop", { run, buy })
@@ -214,19 +203,3 @@ for (const [place, start] of Object.entries(starts)) {
     { crashes: true }
   )
 }
-
-story("a call that one run retries in vain does not shift the keys of later calls", function*({ host }) {
-  let runs = 0
-  const Till = puppet("Till", { pay: (_, name) => name === "A" ? Effect.fail("busy") : `paid ${name}` })
-  const pay = (name) => outcomeOf(Effect.retry(call(Till, "x", `pay ${name}`), { times: runs === 0 ? 2 : 0 }))
-  const Shop = puppet("Shop", {
-    buy: () =>
-      Effect.flatMap(
-        Effect.forEach(["A", "B"], pay),
-        (all) => runs++ === 0 ? Effect.die("later") : Effect.succeed(String(all))
-      )
-  })
-  const a = yield* host("a", [Till, Shop])
-  yield* Effect.andThen(a.run(post(Shop, "x", "buy")), Effect.sleep(2_000))
-  expect(yield* a.run(Effect.all([notes(Till, "x"), notes(Shop, "x")]))).toEqual([["paid B"], ["busy,paid B"]])
-}, { crashes: true })
