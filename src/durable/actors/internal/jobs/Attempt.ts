@@ -74,7 +74,7 @@ export class Attempt implements RunningJob {
     return Effect.suspend(() =>
       this.remote?.gate(call, hasOwnKeys) ??
         Effect.catch(
-          gateAtOwner(this.job, call, hasOwnKeys),
+          gateAtOwner(this.job, call, this.origin),
           (error) => this.remote?.gate(call, hasOwnKeys) ?? Effect.fail(error)
         )
     )

@@ -9,6 +9,7 @@ import { jobRecordOf } from "../step/journal.js"
 import { chargeOfResult, type Outbox } from "../step/Outbox.js"
 import { stamped, usedKeys } from "../step/UsedKeys.js"
 import { lastMessage, noticeOf } from "./attempts.js"
+import { trustIn } from "./callKeys.js"
 import { fetchFormats } from "./formats.js"
 import { awaitsVerdict, type Job, lookAgainMillis, noteObstacle, subjectOf, whileWaiting } from "./Job.js"
 import type { JobTable } from "./JobTable.js"
@@ -61,7 +62,7 @@ export class Endings {
   /** Makes the job a dead letter. */
   leaveToOperator(job: Job, cause: string, sends: ReadonlyArray<Send> = []): void {
     const { epoch, row: { id, job: message, key: origin, type } } = job
-    const key = stamped(usedKeys.of(epoch).marked(epoch.deadLetterKey(), origin), job.ownKeys?.trustedUntil)
+    const key = stamped(usedKeys.of(epoch).marked(epoch.deadLetterKey(), origin), trustIn(job))
     this.end(job, { sends, deadLetter: epoch.deadLetter({ type, id, message, isJob: true, origin, cause }, key) })
   }
 

@@ -1,6 +1,7 @@
 /**
- * What the dead letters of jobs keep beside their rows, in one partition: the name of the job, and its `formats`. A step
- * that cancels a name must find its dead letter without a search of the store, so the owner has these notes in memory.
+ * What the dead letters of jobs keep beside their rows, in one partition: the name of the job, and whether it has called, which
+ * retains its keys. A step that cancels a name must find its dead letter without a search of the store, so the owner has these notes
+ * in memory.
  */
 import { type Epoch, removal, type Row } from "../partition/Epoch.js"
 import type { RowLocks } from "../partition/RowLocks.js"
@@ -9,7 +10,7 @@ import type * as records from "../rows/records.js"
 import { type Job, nameIn } from "./Job.js"
 import { blankNote, noteRow } from "./notes.js"
 
-export interface Letter extends NonNullable<records.JobNote["letter"]>, Pick<records.JobNote, "formats"> {
+export interface Letter extends NonNullable<records.JobNote["letter"]>, Pick<records.JobNote, "formats" | "ownKeys"> {
   readonly jobKey: string
   /** True if another owner has made it. */
   readonly isInherited?: boolean
@@ -68,11 +69,11 @@ export class JobLetters {
   }
 
   /** A job becomes the dead letter with this key. Returns the writes for the same step. */
-  keep({ actorKey, formats, key: rowKey, row }: Job, key: string): ReadonlyArray<Row> {
+  keep({ actorKey, formats, key: rowKey, ownKeys, row }: Job, key: string): ReadonlyArray<Row> {
     const letter = { key, actorKey, name: nameIn(rowKey), tripwire: ownTripwire }
-    if (letter.name === undefined && formats.length === 0) return []
-    this.add({ ...letter, formats, jobKey: row.key })
-    return [noteRow(row.key, { ...blankNote, formats, letter })]
+    if (letter.name === undefined && formats.length === 0 && ownKeys === undefined) return []
+    this.add({ ...letter, formats, ownKeys, jobKey: row.key })
+    return [noteRow(row.key, { ...blankNote, formats, ownKeys, letter })]
   }
 
   /** Returns the writes that delete a dead letter with its note. */

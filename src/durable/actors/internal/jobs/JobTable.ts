@@ -102,10 +102,10 @@ export class JobTable implements BacklogSource {
       this.insert(epoch, [key, row], notes.get(row.key), epoch.inheritance.isUnclean)
       notes.delete(row.key)
     }
-    for (const [jobKey, { formats, letter }] of notes) {
+    for (const [jobKey, { formats, letter, ownKeys }] of notes) {
       // a stored note may have outlasted its job
       if (letter === undefined) epoch.step({ writes: [noteRow(jobKey, undefined)] })
-      else letters.inherit({ ...letter, formats, jobKey })
+      else letters.inherit({ ...letter, formats, ownKeys, jobKey })
     }
     const jobs = this.all(epoch)
     migrateFailures(epoch, jobs)

@@ -278,7 +278,7 @@ export class Jobs implements Feature {
     const note = {
       ...blankNote,
       lastError: briefOf(cause),
-      ownKeys: trustedUntil === undefined ? undefined : { trustedUntil, isEnforced: !isForced }
+      ownKeys: trustedUntil === undefined ? letter?.ownKeys : { trustedUntil, isEnforced: !isForced }
     }
     const job = runner.insert(epoch, [rowKeyOf(epoch.epoch, row, letter?.name), row], note)
     const stored: Row = { table: "jobs", key: job.key, value: records.jobRow.encode(row) }

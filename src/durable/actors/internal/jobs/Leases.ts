@@ -63,7 +63,8 @@ export class Leases {
         return epoch.reply(delivery, { _tag: "Done" })
       case "Calls": {
         const deadline = epoch.env.tasks.now() + (delivery.call.timeout ?? epoch.env.settings.timeout)
-        return void epoch.run(gateAtOwner(job, { callee: report.callee, deadline }, report.hasOwnKeys), (exit) => {
+        const use = { hasOwnKeys: report.hasOwnKeys, hasUsedKeys: true } // the report does not tell reads apart
+        return void epoch.run(gateAtOwner(job, { callee: report.callee, deadline }, use), (exit) => {
           if (exit._tag === "Success") return epoch.reply(delivery, { _tag: "Done" })
           const error = Cause.squash(exit.cause)
           epoch.decline(delivery, "Unreachable", error instanceof Refused ? error.detail : textOf(error))

@@ -10,6 +10,7 @@ import type { Refused } from "../errors.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { isIntact, ownTripwire } from "../rows/format4Tripwires.js"
 import { earlierSteps, type Gated } from "../step/gate.js"
+import type { Origin } from "../step/Origin.js"
 import { trustOfNewKey } from "../step/UsedKeys.js"
 import type { Job } from "./Job.js"
 import { storeNotes } from "./notes.js"
@@ -34,15 +35,25 @@ export const formerCalls = (formats: Job["formats"] = []): string | undefined =>
       }. In a retry with force, each call that had no key ` +
       "takes effect again. Discard it, or undo the effects of those calls and then retry it with force"
 
-/** The wait of a call at the owner of its job. The notes of the job first say until when the keys of the application last. */
+/** The keys of `once` last for as long as their job has notes. */
+const forever = Number.MAX_SAFE_INTEGER
+
+/** Returns the time until which the keys of the application last, if the job has called with one. */
+export const trustIn = ({ ownKeys }: Job): number | undefined =>
+  ownKeys?.trustedUntil === forever ? undefined : ownKeys?.trustedUntil
+
+/**
+ * The wait of a call at the owner of its job. A job that changes actors first gets notes, by which `Retention` sees that it may run
+ * again. They also say until when the keys of the application last.
+ */
 export const gateAtOwner = (
   job: Job,
   { callee, deadline }: Pick<Gated, "callee" | "deadline">,
-  hasOwnKeys: boolean
+  { hasOwnKeys, hasUsedKeys }: Pick<Origin, "hasOwnKeys" | "hasUsedKeys">
 ): Effect.Effect<void, Refused> =>
   Effect.suspend(() => {
     const { actorKey, epoch } = job
-    const trustedUntil = hasOwnKeys ? trustOfNewKey(epoch.env) : Infinity
+    const trustedUntil = hasOwnKeys ? trustOfNewKey(epoch.env) : hasUsedKeys ? forever : Infinity
     if (trustedUntil < (job.ownKeys?.trustedUntil ?? Infinity) && job.status !== "removed") {
       job.ownKeys = { isEnforced: false, ...job.ownKeys, trustedUntil }
       storeNotes(job)

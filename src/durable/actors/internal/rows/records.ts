@@ -257,7 +257,7 @@ export const waitsRow = layoutOf(List(Struct({ name: Text, firstAt: Num })), 2)
 /** A row `~fence/hash` of `counters`: the lowest number that a client's call may have, and the partition's age when it was set. */
 export const fenceRow = layoutOf(Struct({ number: Num, age: Num }), 2)
 
-/** A row `~job/key` of `counters`: see `jobs/notes.ts`. It stays while the job is a dead letter, if it has a name or `formats`. */
+/** A row `~job/key` of `counters`: see `jobs/notes.ts`. It stays while the job is a dead letter, if it has a name or has called. */
 const JobNote = Struct({
   failures: UndefinedOr(Failures),
   lastError: UndefinedOr(Text),
@@ -272,7 +272,7 @@ const JobNote = Struct({
   formats: List(Schema.Tuple([Text, Text, Num])),
   /** It is no longer read. */
   generation: Num,
-  /** Set once it has called with a key of the application. After a retry without force, no attempt may begin past that time. */
+  /** Set once it has changed an actor: see `jobs/callKeys.ts`. After a retry without force, no attempt may begin past that time. */
   ownKeys: UndefinedOr(Struct({ trustedUntil: Num, isEnforced: Flag })),
   /** The epoch of a former owner at which an attempt still runs. */
   lease: UndefinedOr(Num),
