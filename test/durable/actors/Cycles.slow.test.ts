@@ -123,7 +123,8 @@ describe("there is no cycle", () => {
 
   story("through a call that its step has given up", function*({ caller, host }) {
     const Relay = puppet("Relay", {
-      impatient: () => Effect.all([outcomeOf(Effect.timeout(call(Relay, "y", "pass", once), 100)), Effect.sleep(4_000)]),
+      impatient: () =>
+        Effect.all([outcomeOf(Effect.timeout(call(Relay, "y", "pass", once), 100)), Effect.sleep(4_000)]),
       back: () => Effect.delay(outcomeOf(call(Relay, "x", "note end", once)), 1_000)
     })
     const [a, b] = [yield* host("a", [Relay]), yield* caller("b", [Relay])]

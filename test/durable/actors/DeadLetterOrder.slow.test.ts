@@ -24,7 +24,8 @@ const makeShop = (options = relaxed, down = new Set(["hold"])) => {
     checked: (self, texts) => texts.split(" ").forEach((text) => self.send(Wallet, "ann", request(`check ${text}`))),
     idle: (self) => self.send(Wallet, "ann", message("pass")),
     refused: (self, count) => range(Number(count)).forEach(() => self.send(Wallet, "ann", request("refuse"))),
-    tell: (_, text) => Effect.map(outcomeOf(post(Wallet, "ann", `do ${text}`, { once: "do" })), (outcome) => outcome ?? "told")
+    tell: (_, text) =>
+      Effect.map(outcomeOf(post(Wallet, "ann", `do ${text}`, { once: "do" })), (outcome) => outcome ?? "told")
   })
   const at = (node) => ({
     order: (words, id = "o1") => Effect.tap(node.run(call(Order, id, words)), Effect.sleep(2_000)),

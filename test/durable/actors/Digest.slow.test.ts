@@ -188,14 +188,8 @@ describe("a repetition of a message", () => {
   })
 })
 
-describe("the content of a job's call", () => {
-  /** `first` is the release that has made the job's first call. */
-  const named = (by: Release, value: object, first?: Release, isEarlier = true) =>
-    contentOf(
-      by.type,
-      by.type.write("message", "Pay", by.message(value)),
-      first && { manifest: first.type.manifest, isEarlier }
-    )
+describe("the content by which a task finds its shard", () => {
+  const named = (by: Release, value: object) => contentOf(by.type, by.type.write("message", "Pay", by.message(value)))
   const plain = release({ cents: Int, to: Text })
   const original = named(plain, { cents: 5, to: "ann" })
 
@@ -205,21 +199,9 @@ describe("the content of a job's call", () => {
     )
   })
 
-  it("is the same with a further field that has its default, also after a rollback", () => {
+  it("is the same with a further field that has its default", () => {
     const wider = release({ currency: euros, to: Text, cents: Int })
-    expect(named(wider, { cents: 5, to: "ann" }, plain)).toBe(original)
-    expect(named(wider, { cents: 5, to: "ann", currency: "USD" }, plain)).not.toBe(original)
-    expect(named(plain, { cents: 5, to: "ann" }, wider, false)).toBe(named(wider, { cents: 5, to: "ann" }))
-  })
-
-  it("is the same after a rename, also after a rollback", () => {
-    const next = release({ amount: Int, to: Text }, { renamed: { "Pay.cents": "amount" } })
-    expect(named(next, { amount: 5, to: "ann" }, plain)).toBe(original)
-    expect(named(plain, { cents: 5, to: "ann" }, next, false)).toBe(named(next, { amount: 5, to: "ann" }))
-  })
-
-  it("is the same after a field has got a default", () => {
-    const [before, after] = [release({ currency: Text }), release({ currency: euros })]
-    expect(named(after, { currency: "EUR" }, before)).toBe(named(before, { currency: "EUR" }))
+    expect(named(wider, { cents: 5, to: "ann" })).toBe(original)
+    expect(named(wider, { cents: 5, to: "ann", currency: "USD" })).not.toBe(original)
   })
 })

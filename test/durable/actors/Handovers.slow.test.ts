@@ -64,7 +64,7 @@ describe("a running attempt of a job", () => {
     story(`calls its own and other actors during a stop${isAlone ? " of the last host" : ""}`, function*(stage) {
       let runs = 0
       const words = range(20).map(String)
-      const report = (word) => together(["x", stranger], (id) => post(Shop, id, `note ${word}`))
+      const report = (word) => together(["x", stranger], (id) => post(Shop, id, `note ${word}`, { once: word }))
       const stream = () => (runs++, Effect.as(Effect.forEach(words, (word) => Effect.delay(report(word), 100)), "done"))
       const { next, old, Shop } = yield* pair(stage, () => ({ stream }))
       if (isAlone) yield* Effect.andThen(next.stop, Effect.sleep(1_000))
@@ -287,7 +287,10 @@ for (const swaps of [false, true]) {
           Effect.gen(function*() {
             const attempt = attempts.set(name, (attempts.get(name) ?? 0) + 1).get(name)
             for (const step of (swaps ? attempt : Number(name)) % 2 === 0 ? [1, 2] : [2, 1]) {
-              yield* Effect.delay(post(Shop, id, `note ${name} step ${step}`, { once: `step ${step}` }), 700 * (1 + Number(name) % 3))
+              yield* Effect.delay(
+                post(Shop, id, `note ${name} step ${step}`, { once: `step ${step}` }),
+                700 * (1 + Number(name) % 3)
+              )
             }
             return attempt === 1 && Number(name) % 4 === 0 ? yield* Effect.fail("broken") : `${name} done`
           })

@@ -11,7 +11,8 @@ const patient = { timeout: 600_000, stepTimeout: 600_000, warnAfter: 600_000 }
 const gated = Effect.map(Deferred.make(), (gate) => {
   const type = puppet("Gated", {
     wait: () => Effect.as(Deferred.await(gate), "ran"),
-    relay: (self) => Effect.andThen(Deferred.await(gate), outcomeOf(call(type, `${self.id}'`, `wait ${large}`, { once: "relay" })))
+    relay: (self) =>
+      Effect.andThen(Deferred.await(gate), outcomeOf(call(type, `${self.id}'`, `wait ${large}`, { once: "relay" })))
   })
   return { type, open: Deferred.succeed(gate, undefined) }
 })

@@ -183,7 +183,8 @@ describe("a retry without force pays once", () => {
 story("a retry without force stops if its keys expire between its attempts", function*({ host }) {
   let pause = 0
   const Shop = puppet("Shop", {
-    pay: () => Effect.all([Effect.orDie(call(Shop, "bank", "note 5", { once: "pay" })), Effect.sleep(pause), Effect.die("down")])
+    pay: () =>
+      Effect.all([Effect.orDie(call(Shop, "bank", "note 5", { once: "pay" })), Effect.sleep(pause), Effect.die("down")])
   })
   const a = yield* host("a", [Shop], { keyLifetime: 10_000 })
   yield* a.run(post(Shop, "x", "pay"))

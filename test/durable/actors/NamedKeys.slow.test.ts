@@ -22,7 +22,10 @@ for (const [place, start] of Object.entries(starts)) {
   })
 
   story(`a ${place} that repeats a call with eachAttempt makes a new one`, function*({ host }) {
-    const Shop = puppet("Shop", { run, pay: () => Effect.replicateEffect(call(Bank, "x", "note paid", { eachAttempt: true }), 2) })
+    const Shop = puppet("Shop", {
+      run,
+      pay: () => Effect.replicateEffect(call(Bank, "x", "note paid", { eachAttempt: true }), 2)
+    })
     const a = yield* host("a", [Shop, Bank])
     yield* Effect.andThen(a.run(call(Shop, "x", start("pay"))), Effect.sleep(500))
     expect(yield* a.run(notes(Bank, "x"))).toEqual(["paid", "paid"])
@@ -127,7 +130,8 @@ describe("a call has its effect once", () => {
 
 story("the key of a job's call lasts for as long as its attempts repeat it", function*({ host }) {
   let attempts = 0
-  const pay = () => Effect.andThen(call(Bank, "x", "note paid", once), ++attempts < 4 ? Effect.fail("down") : Effect.void)
+  const pay = () =>
+    Effect.andThen(call(Bank, "x", "note paid", once), ++attempts < 4 ? Effect.fail("down") : Effect.void)
   const Shop = puppet(
     "Shop",
     { run, pay },
@@ -163,6 +167,18 @@ describe("the key of a job's call", () => {
     yield* Effect.andThen(a.run(DurableActors.resend(key)), Effect.sleep("30 hours"))
     expect(yield* a.run(notesOf(Shop))).toEqual([["done"], ["paid"]])
     expect([yield* keys("keys"), yield* keys("expiry")]).toEqual([[], []])
+  })
+
+  story("lasts if the job dies again before its call, at another owner", function*({ host }) {
+    let attempts = 0
+    const pay = () =>
+      ++attempts === 2 ? Effect.fail("down") : Effect.andThen(call(Bank, "x", "note paid", once), failsOnce(attempts))
+    const Shop = puppet("Shop", { run, pay }, { jobOptions: { Work: { retry: Schedule.recurs(0) } } })
+    const a = yield* host("a", [Shop, Bank], slow)
+    const resend = a.run(Effect.flatMap(deadLetters, ([{ key }]) => DurableActors.resend(key)))
+    yield* Effect.all([a.run(call(Shop, "x", "run pay")), Effect.sleep(1_000), a.stop, a.restart()])
+    yield* Effect.all([resend, Effect.sleep("30 hours"), resend, Effect.sleep(1_000)])
+    expect([attempts, yield* a.run(notesOf(Shop))]).toEqual([3, [["done"], ["paid"]]])
   })
 
   story("lasts throughout an attempt of days with many calls", function*({ host }) {

@@ -30,7 +30,14 @@ const programOf = ({ lacks = "", ...options } = {}) => {
     ordered: (id, key) =>
       Effect.flatMap(
         DurableActors.DurableActors,
-        (node) => call(targetOf(node, Wallet, id), new Add({ amount: 1 }), "ask", { key }, { outsideOrigin: originOfOrdered(key) })
+        (node) =>
+          call(
+            targetOf(node, Wallet, id),
+            new Add({ amount: 1 }),
+            "ask",
+            { key },
+            { outsideOrigin: originOfOrdered(key) }
+          )
       )
   }
 }

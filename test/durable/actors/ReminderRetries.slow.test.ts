@@ -17,7 +17,7 @@ const makeSeat = (options = {}) => {
   const need = (_, text) =>
     Effect.gen(function*() {
       service.attempts.push(yield* Clock.currentTimeMillis)
-      if (text === "expired") yield* Effect.orDie(post(Seat, "log", "note called"))
+      if (text === "expired") yield* Effect.orDie(post(Seat, "log", "note called", { once: "log" }))
       return service.isDown ? yield* Effect.die("the service is down") : text
     })
   const Seat = puppet(

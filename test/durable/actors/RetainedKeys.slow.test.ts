@@ -78,7 +78,8 @@ story("the host of the called actor has a shorter keyLifetime", function*({ host
 
 story("the restarts of a tell end before its keys expire", function*({ host }) {
   const Shop = puppet("Shop", {
-    pay: () => Effect.all([Effect.orDie(call(Shop, "bank", "note 5", { once: "pay" })), Effect.sleep(4_000), Effect.die("down")])
+    pay: () =>
+      Effect.all([Effect.orDie(call(Shop, "bank", "note 5", { once: "pay" })), Effect.sleep(4_000), Effect.die("down")])
   })
   const a = yield* host("a", [Shop], { keyLifetime: 10_000, timeout: 60_000 })
   yield* a.run(post(Shop, "x", "pay"))

@@ -260,7 +260,8 @@ describe("a call from a job or a handler", () => {
   })
 
   const Crashing = notebook({
-    go: () => Effect.andThen(tell(Account, "ann", new Deposit({ amount: 1 }), { once: "deposit" }), Effect.die("always"))
+    go: () =>
+      Effect.andThen(tell(Account, "ann", new Deposit({ amount: 1 }), { once: "deposit" }), Effect.die("always"))
   })
   story("has its effect once, also after its dead letter was sent again", [Account, Crashing], function*() {
     yield* tell(Crashing, "x", new Do({ what: "go" }))
@@ -275,7 +276,10 @@ describe("self", () => {
   const Changing = notebook({
     again: (self) => (self.delete(), self.remind("r", { after: 100 }, note("anew"))),
     vary: () =>
-      Effect.andThen(Effect.orDie(tell(Account, "ann", new Deposit({ amount: ++amount }), { once: "deposit" })), Effect.die("later"))
+      Effect.andThen(
+        Effect.orDie(tell(Account, "ann", new Deposit({ amount: ++amount }), { once: "deposit" })),
+        Effect.die("later")
+      )
   })
   story("keeps a reminder that is set after the deletion", [Changing], function*() {
     yield* Effect.andThen(tell(Changing, "x", note("old")), run(Changing, "again"))
@@ -284,6 +288,7 @@ describe("self", () => {
   })
 
   story("counts the first message of a name, although its later runs make others", [Account, Changing], function*() {
+    amount = 0
     yield* tell(Changing, "x", new Do({ what: "vary" }))
     expect((yield* all(DurableActors.deadLetters))[0].cause).toMatch(/later/)
     expect([amount > 1, yield* ask(Account, "ann", new Balance())]).toEqual([true, 1])

@@ -175,7 +175,8 @@ describe("a reminder whose step was lost keeps the keys of its calls", () => {
         let runs = 0
         const Payer = puppet("Payer", {
           plan: (self) => self.remind("pay", { [kind]: 30_000 }, message("pay")),
-          pay: () => Effect.tap(call(Shop, "s", "note paid", { once: "pay" }), () => ++runs === 1 ? Effect.never : Effect.void)
+          pay: () =>
+            Effect.tap(call(Shop, "s", "note paid", { once: "pay" }), () => ++runs === 1 ? Effect.never : Effect.void)
         })
         const a = yield* host("a", [Shop, Payer])
         yield* Effect.all([a.run(call(Payer, "p", "plan")), Effect.sleep(31_000)])

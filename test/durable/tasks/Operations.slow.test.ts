@@ -81,7 +81,13 @@ describe("the costs of tasks", () => {
 describe("an addition is recognized when its work is retried", () => {
   const failsTwice = (p) => {
     let attempts = 0
-    const adds = Effect.orDie(Effect.all([p.add("x", { once: "first" }), p.add("x", { once: "second" }), p.add("y", { serialKey, once: "third" })]))
+    const adds = Effect.orDie(
+      Effect.all([
+        p.add("x", { once: "first" }),
+        p.add("x", { once: "second" }),
+        p.add("y", { serialKey, once: "third" })
+      ])
+    )
     return Effect.flatMap(adds, () => ++attempts <= 2 ? Effect.fail("again") : Effect.void)
   }
 

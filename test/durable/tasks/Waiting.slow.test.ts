@@ -156,6 +156,20 @@ story("the keys of its calls last while it waits", function*({ host }) {
   expect([p.ended, yield* a.run(notes(Bank, "ann"))]).toEqual([["pay"], ["paid"]])
 })
 
+story("the keys of its calls last while it is a dead letter", function*({ host }) {
+  const Bank = puppet("Bank")
+  let isDown = true
+  const credit = () =>
+    Effect.andThen(call(Bank, "ann", "note paid", { once: "pay" }), isDown ? Effect.fail("x") : Effect.void)
+  const p = probe({ retry: Schedule.max([Schedule.spaced("1 hour"), Schedule.recurs(1)]) }, credit)
+  const a = yield* host("a", [...p.types, Bank], { lostAfter: "4 hours", timeout: "1 hour" })
+  yield* Effect.andThen(a.run(p.add("pay")), sleep("51 hours"))
+  isDown = false
+  const [{ key }] = yield* a.run(deadLetters)
+  yield* Effect.andThen(a.run(DurableActors.resend(key)), sleep(1_000))
+  expect([p.ended, yield* a.run(notes(Bank, "ann"))]).toEqual([["pay"], ["paid"]])
+})
+
 describe("an at-most-once task that was cut off does not begin again", () => {
   const cutOff = [expect.objectContaining({ cause: expect.stringContaining("its attempt was cut off") })]
 

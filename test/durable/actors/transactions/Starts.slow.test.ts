@@ -78,7 +78,11 @@ describe("self.transaction", () => {
     let attempts = 0
     const Worker = puppet("Worker", {
       start: (self) => self.run(work("job")),
-      job: () => Effect.flatMap(call(Order, "o", "pay 1", { once: "pay" }), () => ++attempts < 3 ? Effect.fail("again") : Effect.void)
+      job: () =>
+        Effect.flatMap(
+          call(Order, "o", "pay 1", { once: "pay" }),
+          () => ++attempts < 3 ? Effect.fail("again") : Effect.void
+        )
     })
     const a = yield* stage.host("a", [Wallet, Order, Worker])
     yield* a.run(call(Worker, "w", "start"))
