@@ -147,12 +147,26 @@ describe("onGiveUp", () => {
 story("the keys of its calls last while it waits", function*({ host }) {
   const Bank = puppet("Bank")
   const credit = (_, attempt) =>
-    Effect.andThen(call(Bank, "ann", "note paid"), attempt === 1 ? Effect.fail("x") : Effect.void)
+    Effect.andThen(call(Bank, "ann", "note paid", { once: "pay" }), attempt === 1 ? Effect.fail("x") : Effect.void)
   const p = probe({ retry: Schedule.spaced("50 hours") }, credit)
   const types = [...p.types, Bank]
   const a = yield* host("a", types, { lostAfter: "4 hours", timeout: "1 hour" })
   yield* a.run(p.add("pay"))
   yield* sleep("51 hours")
+  expect([p.ended, yield* a.run(notes(Bank, "ann"))]).toEqual([["pay"], ["paid"]])
+})
+
+story("the keys of its calls last while it is a dead letter", function*({ host }) {
+  const Bank = puppet("Bank")
+  let isDown = true
+  const credit = () =>
+    Effect.andThen(call(Bank, "ann", "note paid", { once: "pay" }), isDown ? Effect.fail("x") : Effect.void)
+  const p = probe({ retry: Schedule.max([Schedule.spaced("1 hour"), Schedule.recurs(1)]) }, credit)
+  const a = yield* host("a", [...p.types, Bank], { lostAfter: "4 hours", timeout: "1 hour" })
+  yield* Effect.andThen(a.run(p.add("pay")), sleep("51 hours"))
+  isDown = false
+  const [{ key }] = yield* a.run(deadLetters)
+  yield* Effect.andThen(a.run(DurableActors.resend(key)), sleep(1_000))
   expect([p.ended, yield* a.run(notes(Bank, "ann"))]).toEqual([["pay"], ["paid"]])
 })
 
