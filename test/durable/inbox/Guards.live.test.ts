@@ -1,7 +1,6 @@
-/** The rules around transactions hold across attempts, after a commit, and for work that has begun without them. */
+/** The rules around transactions hold across attempts, and after a commit. */
 import { Effect, Schedule } from "effect"
 import { DurableActor, DurableActors, Task } from "synod"
-import { CurrentOrigin } from "synod/durable/actors/internal/step/Origin"
 import * as SqlInbox from "synod/durable/SqlInbox"
 import { describe, expect, it } from "vitest"
 import { binaries } from "../../../benchmarks/suites/commit/postgres.js"
@@ -69,24 +68,5 @@ describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
       return yield* notes(Ledger, "own")
     })
     expect(await run(own)).toEqual(["first"])
-  })
-
-  it("refuses nothing to a job from before these rules, and lets its tasks join", async () => {
-    const { counter, host } = await open()
-    const Mail = Task.make("Mail", { payload: {} })
-    let mails = 0
-    const pay = Effect.gen(function*() {
-      const origin = yield* CurrentOrigin
-      origin.hasEarlierRules = origin.job.isUncounted = true
-      yield* Effect.ignore(transaction(Task.add(Mail, {}), Effect.fail("declined")))
-      yield* transaction(Task.add(Mail, {}), post(Ledger, "ann", "note told"), call(Ledger, "ann", "note asked"))
-      yield* Effect.all([SqlInbox.once("pay", increment), SqlInbox.once("pay", increment)])
-      yield* post(Ledger, "ann", "note ended")
-    })
-    const run = host([Ledger, Pay.on(() => pay), Mail.on(() => Effect.sync(() => mails++)), SqlInbox.actor()])
-    await run(Task.add(Pay, {}))
-    await until(async () => expect(await run(notes(Ledger, "ann"))).toEqual(["told", "asked", "ended"]))
-    await until(() => expect(mails).toBe(1))
-    expect(await counter()).toBe(1)
   })
 })

@@ -206,15 +206,16 @@ describe.skipIf(binaries() === undefined)("the SQL inbox", () => {
   it("lets the tell of a retried task join only a transaction with a receipt", async () => {
     const { host } = await open()
     const refusals = []
+    let attempts = 0
     const code = Effect.gen(function*() {
       yield* SqlInbox.once("charge", post(Ledger, "ann", "note charged"))
+      if (++attempts === 1) yield* Effect.fail("flaky")
       const again = transaction(post(Ledger, "ann", "note again"))
       refusals.push(yield* Effect.catchDefect(again, ({ message }) => Effect.succeed(message)))
-      if (refusals.length === 1) yield* Effect.fail("flaky")
     })
     const run = host([...types, Later.on(() => code)])
     await run(Task.add(Later, {}))
-    await until(() => expect(refusals).toEqual(range(2).map(() => expect.stringContaining("with SqlInbox.once"))))
+    await until(() => expect(refusals).toEqual([expect.stringContaining("with SqlInbox.once")]))
     expect(await run(delivered())).toEqual(["charged"])
   })
 

@@ -7,7 +7,7 @@ import { range } from "../actors/stage.js"
 import { balanceOf, Credit, move, Wallet } from "../actors/transactions/market.js"
 import { body, finish, sleep, start, story } from "./office.js"
 
-const pay = (amount, to = "ann") => Effect.orDie(tell(Wallet, to, new Credit({ amount })))
+const pay = (amount, to = "ann") => Effect.orDie(tell(Wallet, to, new Credit({ amount }), { once: "pay" }))
 
 story("parallel activities replay at any concurrency", function*({ host, log, step }) {
   const names = range(30).map(String)
@@ -25,7 +25,7 @@ story("parallel activities replay at any concurrency", function*({ host, log, st
 
 story("calls and transactions take effect once through retries that are days apart", function*({ host, step }) {
   let failures = 2
-  const work = Effect.all([pay(5), Effect.orDie(move("bob", "eve", 10))]).pipe(
+  const work = Effect.all([pay(5), Effect.orDie(move("bob", "eve", 10, { once: "move" }))]).pipe(
     Effect.andThen(Effect.suspend(() => failures-- > 0 ? Effect.fail("again") : Effect.void))
   )
   const layer = body(function*() {

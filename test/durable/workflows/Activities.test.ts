@@ -7,7 +7,7 @@ import { tell } from "../actors/bank.js"
 import { balanceOf, Credit, Wallet } from "../actors/transactions/market.js"
 import { body, capturing, finish, Job, signal, start, stateOf, story, wait } from "./office.js"
 
-const pay = (amount, to = "ann") => Effect.orDie(tell(Wallet, to, new Credit({ amount })))
+const pay = (amount, to = "ann") => Effect.orDie(tell(Wallet, to, new Credit({ amount }), { once: "pay" }))
 
 story("each activity starts once, and a second start joins the execution", function*({ host, log, step }) {
   const a = yield* host(

@@ -96,8 +96,8 @@ story("a handler starts one execution, however often its step is repeated", func
   })
   const a = yield* host("a", waiting(step), { actors: [Shop] })
   yield* a.run(Effect.exit(call(Shop, "s", "order a")))
-  // the start is a call of another actor, so the crash has not undone it
-  expect(yield* a.run(stateOf())).toBeDefined()
+  // the start is a send of the step, so the crash has undone it
+  expect(yield* a.run(Effect.delay(stateOf(), 1_000))).toBeUndefined()
   expect(yield* a.run(call(Shop, "s", "order a"))).toBe("ordered")
   expect(yield* a.run(Effect.andThen(signal("go"), finish()))).toBe("go")
   expect(log).toEqual(["a"])
@@ -110,7 +110,7 @@ story("a job awaits an execution that calls the job's actor, and joins it after 
     await: (_, id) => finish(id)
   })
   const layer = body(function*() {
-    yield* step("report", Effect.orDie(call(Shop, "s", "note begun")))
+    yield* step("report", Effect.orDie(call(Shop, "s", "note begun", { once: "report" })))
     return yield* wait("go")
   })
   const a = yield* host("a", layer, { actors: [Shop] })
@@ -185,7 +185,7 @@ story("an activity is in the trace of its start, also after a signal from anothe
 })
 
 story(
-  "a handler that runs again with another version joins the execution that it has started",
+  "a handler that runs again with another version starts only that one",
   function*({ host, step }) {
     const versions = [Job, Job.annotate(ActorWorkflows.Version, 2)]
     let attempts = 0
@@ -210,7 +210,7 @@ story(
       { actors: [Desk] }
     )
     yield* a.run(Effect.andThen(post(Desk, "a", "pass"), Effect.sleep(5_000)))
-    expect(yield* a.run(Effect.all([notes(Desk, "b"), finish()]))).toEqual([["opened"], "1"])
+    expect(yield* a.run(Effect.all([notes(Desk, "b"), finish()]))).toEqual([["opened"], "2"])
   },
   { crashes: true }
 )

@@ -7,7 +7,7 @@ import { call, deadLetters, notes, puppet } from "../actors/stage.js"
 import { finish, interrupt, Job, race, sleep, start, story, timed, wait } from "./office.js"
 
 const Wallet = puppet("Wallet")
-const note = (text) => Effect.orDie(call(Wallet, "w", `note ${text}`))
+const note = (text) => Effect.orDie(call(Wallet, "w", `note ${text}`, { once: text }))
 const options = { actors: [Wallet] }
 const slowly = Effect.andThen(note("debit"), Effect.sleep(5_000))
 const late = Effect.fail("late")

@@ -53,7 +53,7 @@ story("unchanged code is safe wherever its executions stand, and the check does 
   const layers = [
     body(function*(id) {
       yield* Workflow.addFinalizer(() => Effect.sync(() => log.push(`finalized ${id}`)))
-      yield* undoable(`first ${id}`, Effect.orDie(call(Notes, "n", `note ${id}`)))
+      yield* undoable(`first ${id}`, Effect.orDie(call(Notes, "n", `note ${id}`, { once: "note" })))
       if (id === "long") { for (const n of range(300)) yield* step(`${n}`) }
       if (id === "active") yield* together([1, 2], (n) => step(`hangs ${n}`, n === 1 ? Effect.never : Effect.void))
       if (id === "alone") yield* step("hangs", Effect.never)
@@ -177,43 +177,22 @@ story("the check names missing versions, and the patches whose earlier path is n
   expect(yield* checked(office, release(true))).toMatchObject({ _tag: "Safe", versions: [], patches: [] })
 })
 
-story("the check knows the limit of a history, and a migration under an unfinished activity", function*(office) {
+story("the check knows the limit of a history, and accepts a migration under an unfinished activity", function*(office) {
   class Add extends Actor.Request("Add", { success: Schema.Void }) {}
   const declared = { messages: [Add], state: Schema.Int, initial: () => 0 }
   const Before = DurableActor.make("Sum", declared)
   const migration = { from: Before, state: (sum) => sum, message: () => new Add() }
   const After = DurableActor.make("Sum", { ...declared, version: 2, migration })
   const layer = body(function*() {
-    return yield* office.step("add", Effect.andThen(Effect.orDie(ask(Before, "s", new Add())), Effect.never))
+    return yield* office.step("add", Effect.andThen(Effect.orDie(ask(Before, "s", new Add(), { once: "add" })), Effect.never))
   })
   yield* opened(office, layer, ["a"], { actors: [Before.on({ Add: (sum) => Actor.reply(undefined, sum + 1) })] })
   const causeWith = function*(node) {
     return (yield* checked(office, layer, {}, node)).findings[0]?.cause
   }
   expect(yield* causeWith({ actors: [Before] })).toBeUndefined()
-  expect(yield* causeWith({ actors: [After] })).toMatch(/activity add has called Sum under version 1/)
+  expect(yield* causeWith({ actors: [After] })).toBeUndefined()
   expect(yield* causeWith({ engine: { maxHistoryEntries: 2 } })).toMatch(/maxHistoryEntries/)
-})
-
-story("the check names the unfinished activities that have called actors", function*(office) {
-  const { step } = office
-  const Notes = puppet("Notes")
-  const note = (id) => Effect.orDie(call(Notes, "n", `note ${id}`))
-  const layer = body(function*(id) {
-    yield* step("finished", note(id))
-    if (id === "silent") return yield* step("hangs", Effect.never)
-    if (id !== "retried") return yield* step("hold", Effect.andThen(note(id), Effect.never))
-    const rest = Effect.flatMap(Activity.CurrentAttempt, (n) => n === 1 ? Effect.fail("once") : Effect.never)
-    return yield* Activity.retry(step("again", Effect.andThen(note(id), rest)), { times: 1 })
-  })
-  yield* opened(office, layer, ["a", "b", "silent", "retried"], { actors: [Notes] })
-  expect((yield* checked(office, layer, {}, { actors: [Notes] })).message.split("\n")).toEqual([
-    "Safe: 4 open, 4 passed, 0 blocked, 0 diverted, 0 unchecked",
-    expect.stringMatching(/must send the same messages.* refused with KeyReused/),
-    `the activity "again" of Job: 1 unfinished after calls of actors`,
-    `the activity "hold" of Job: 2 unfinished after calls of actors`,
-    "version 1 of Job: 4 open"
-  ])
 })
 
 story("a release is safe for an unread signal only if it names its deferred", function*(office) {

@@ -8,6 +8,7 @@ import { Effect } from "effect"
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib"
 import { ActorArchive, ActorStore } from "synod"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { ask } from "../actors/bank.js"
 import { together } from "../actors/stage.js"
@@ -19,8 +20,20 @@ import { finish, interrupt, resume, signal, start, story } from "./office.js"
 const [stored, written] = ["histories/", "../../../build/histories/"].map((path) => new URL(path, import.meta.url))
 const options = { actors: [Till], handoverTimeout: 200 }
 
-function* continues({ host, log }) {
+const add = (id, amount) => ask(Till, id, new Add({ amount }))
+
+/** Synod 0.9.0 and earlier have made the keys of calls in another way. An operator undoes those that were cut off. */
+function* releaseFormerCalls(node, log) {
+  const { items } = yield* node.run(Effect.delay(ActorWorkflows.list({ status: "blocked" }), 8_000))
+  // both activities have begun again, and got as far as their calls
+  expect([items.length, log.splice(0).toSorted()]).toEqual([2, ["fare", "refund"]])
+  expect(yield* node.run(together(["fare", "refund"], (id) => add(id, -5)))).toEqual([0, 0])
+  yield* node.run(together(items, ({ executionId }) => ActorWorkflows.resume(Trip, executionId, { force: true })))
+}
+
+function* continues({ host, log }, hasFormerCalls = false) {
   const b = yield* host("b", layersOf(log, false), options)
+  if (hasFormerCalls) yield* releaseFormerCalls(b, log)
   yield* b.run(Effect.all([
     signal("go", "back", "open", Leg),
     signal("go", "", "interrupted", Trip),
@@ -38,8 +51,8 @@ function* continues({ host, log }) {
   const results = Effect.all([together(Object.keys(expected), (id) => finish(id, Trip)), finish("a", Fragile)])
   expect(yield* b.run(Effect.timeout(results, 30_000))).toEqual([Object.values(expected), "weak"])
   expect(log.toSorted()).toEqual(["fare", "last", "refund", "weak"])
-  // the keys of the calls that were cut off are still recognized
-  expect(yield* b.run(together(["fare", "refund"], (id) => ask(Till, id, new Add({ amount: 0 }))))).toEqual([5, 5])
+  // the calls that were cut off have taken effect once
+  expect(yield* b.run(together(["fare", "refund"], (id) => add(id, 0)))).toEqual([5, 5])
 }
 
 story("executions in each kind of state continue in a copy of their store", function*(office) {
@@ -65,6 +78,6 @@ const load = (file, store) => imported(store, brotliDecompressSync(readFileSync(
 for (const file of readdirSync(stored)) {
   story(`the executions of ${file} continue, and repeat no recorded work`, function*(office) {
     yield* load(file, office.store)
-    yield* continues(office)
+    yield* continues(office, /^0\.\d\./.test(file))
   }, { crashes: true })
 }

@@ -24,7 +24,7 @@ class Print extends Actor.Message("Print", { id: Schema.String }) {}
 const Wallet = DurableActor.make("Wallet", { messages: [Add], state: Schema.Int, initial: () => 0 })
   .on({ Add: (balance, { amount }) => Actor.reply(balance + amount, balance + amount) })
 const add = (amount) =>
-  Effect.orDie(Effect.flatMap(DurableActor.ref(Wallet, "shop"), DurableActor.ask(new Add({ amount }))))
+  Effect.orDie(Effect.flatMap(DurableActor.ref(Wallet, "shop"), DurableActor.ask(new Add({ amount }), { once: "add" })))
 const step = (name, effect) => Activity.make({ name, error: Schema.String, execute: Effect.asVoid(effect) })
 
 const Payout = capturing(declare("Payout"))

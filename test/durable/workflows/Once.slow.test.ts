@@ -192,7 +192,7 @@ onTestClock("a signal without a start shows as a dead letter, and a later start 
 })
 
 onTestClock("the calls of a worker take effect once for each item, also after a late retry", [], function*() {
-  const credit = call(Notes, "n", "note credit")
+  const credit = call(Notes, "n", "note credit", { once: "credit" })
   const failing = Effect.flip(take(() => Effect.andThen(credit, Effect.fail("down"))))
   yield* Effect.all([offer("x"), failing, advance("1 minute"), failing, advance("20 days")])
   yield* Effect.flatMap(deadLetters, ([{ key }]) => DurableActors.resend(key))

@@ -301,7 +301,7 @@ story("code cannot discard the timer of an execution, or purge an open one", fun
 
 story("a timeline shows an activity that has called actors and has no result", function*({ host, step }) {
   const [Notes, Books] = [puppet("Notes"), puppet("Books")]
-  const note = (type) => Effect.orDie(call(type, "n", "note x"))
+  const note = (type) => Effect.orDie(call(type, "n", "note x", { once: "note" }))
   const layer = body(function*() {
     yield* Workflow.withCompensation(step("first", note(Notes)), () => note(Books))
     return yield* step("debit", Effect.as(Effect.all([note(Notes), note(Books), Effect.sleep("1 minute")]), "done"))

@@ -6,7 +6,7 @@ import { ActorStore, DurableActors } from "synod"
 import * as ActorQueues from "synod/durable/ActorQueues"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { advance } from "synod/lab/testing/DurableActorTest"
-import { call, notes, puppet, range, together } from "../actors/stage.js"
+import { range, together } from "../actors/stage.js"
 import {
   body,
   capturing,
@@ -116,15 +116,6 @@ story("a replay offers no finished item again, and a later execution with the sa
     yield* Effect.delay(a.stop, 3_000)
   }
   expect(log).toEqual(["x", "x", "x"])
-})
-
-story("the next attempt at an item does not create an actor under another id", function*({ host }) {
-  const Wallet = puppet("Wallet")
-  const a = yield* host("a", [], { actors: [ActorQueues.store(), Wallet] })
-  const open = (id) => call(Wallet, id, "note open")
-  yield* a.run(Effect.andThen(offer("x"), Effect.flip(take(() => Effect.andThen(open("w1"), Effect.fail("down"))))))
-  expect((yield* a.run(Effect.flip(take(() => open("w2"))))).detail).toMatch(/has changed Wallet "w1".*Wallet "w2"/)
-  expect(yield* a.run(notes(Wallet, "w2"))).toEqual([])
 })
 
 story("an id is taken once within the retention, after which nothing of it is left", function*({ host, keys }) {

@@ -55,7 +55,7 @@ story("a restart skips an execution whose compensation has ignored a failed refu
 })
 
 story("a compensation that has called no actor does not show that a debit was undone", function*({ host, log, step }) {
-  const add = (id, amount) => Effect.orDie(ask(Till, id, new Add({ amount })))
+  const add = (id, amount) => Effect.orDie(ask(Till, id, new Add({ amount }), { once: "add" }))
   const refunds = {
     direct: add("direct", 5),
     forced: Effect.void,

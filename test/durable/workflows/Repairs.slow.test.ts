@@ -13,7 +13,7 @@ const { describe, dismiss, list, previewRestart, retry } = ActorWorkflows
 const Child = declare("Child")
 const options = { actors: [Till] }
 
-const add = (id, amount) => Effect.orDie(ask(Till, id, new Add({ amount })))
+const add = (id, amount) => Effect.orDie(ask(Till, id, new Add({ amount }), { once: "add" }))
 const sums = (...ids) => together(ids, (id) => add(id, 0))
 const refusalOf = (call) => Effect.map(Effect.flip(call), ({ message }) => message)
 const actionsOf = ({ steps }) => steps.map(({ action, name }) => `${action} ${name}`)

@@ -13,7 +13,7 @@ story("a call takes effect once if Effect repeats its activity", function*({ hos
     body(function*() {
       return yield* step(
         "pay",
-        Effect.andThen(Effect.orDie(call(Wallet, "w", "note debit")), Child.execute({ id: "c" }))
+        Effect.andThen(Effect.orDie(call(Wallet, "w", "note debit", { once: "debit" })), Child.execute({ id: "c" }))
       )
     }, capturing(Job)),
     body(function*() {
@@ -28,15 +28,15 @@ story("a call takes effect once if Effect repeats its activity", function*({ hos
 }, { crashes: true })
 
 story(
-  "a call takes effect once if its activity interrupts itself, and twice if the activity makes it twice",
+  "a call takes effect once if its activity interrupts itself, and twice if it has two names",
   function*({ host, log, step }) {
     const Wallet = puppet("Wallet")
-    const debit = Effect.orDie(call(Wallet, "w", "note debit"))
+    const debit = (once) => Effect.orDie(call(Wallet, "w", "note debit", { once }))
     const a = yield* host(
       "a",
       body(function*() {
         const end = Effect.suspend(() => log.length < 3 ? Effect.interrupt : Effect.void)
-        return yield* step("pay", Effect.all([debit, Clock.currentTimeMillis, Effect.sleep(10), debit, end]))
+        return yield* step("pay", Effect.all([debit("first"), Clock.currentTimeMillis, Effect.sleep(10), debit("second"), end]))
       }),
       { actors: [Wallet] }
     )
@@ -52,7 +52,7 @@ for (const isNamedByAttempt of [false, true]) {
     `a retry around several activities ${isNamedByAttempt ? "repeats a call under a new name" : "repeats no call"}`,
     function*({ host, log, step }) {
       const Wallet = puppet("Wallet")
-      const note = (text) => Effect.orDie(call(Wallet, "w", `note ${text}`))
+      const note = (text) => Effect.orDie(call(Wallet, "w", `note ${text}`, { once: text }))
       const a = yield* host(
         "a",
         body(function*() {
@@ -77,7 +77,7 @@ story("the activities of other branches do not block a retry that repeats its ca
   const failed = new Set()
   const pay = (millis) => {
     const provider = Effect.suspend(() => failed.has(millis) ? Effect.void : (failed.add(millis), Effect.fail("busy")))
-    const work = Effect.andThen(Effect.orDie(call(Wallet, "w", `note ${millis}`)), Effect.delay(provider, millis))
+    const work = Effect.andThen(Effect.orDie(call(Wallet, "w", `note ${millis}`, { once: "pay" })), Effect.delay(provider, millis))
     return Effect.retry(step(`pay ${millis}`, work), Schedule.spaced(millis === 100 ? 2_000 : 10))
   }
   const all = Effect.as(Effect.forEach([100, 200, 300], pay, { concurrency: 2 }), "paid")

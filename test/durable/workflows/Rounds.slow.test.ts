@@ -1,14 +1,13 @@
 /** A further round of a retry has the effects of its uses once. Other loops get new uses, and no signal twice. */
 import { Effect, Schedule, Schema } from "effect"
 import { Activity, Workflow } from "effect/workflow"
-import { DurableActor } from "synod"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
-import { call, message, notes, puppet, together } from "../actors/stage.js"
+import { call, notes, puppet, together } from "../actors/stage.js"
 import { declare, interrupt, Job, race, signal, sleep, start, statusAfter, story, wait } from "./office.js"
 
 const Wallet = puppet("Wallet")
-const note = (text) => Effect.orDie(call(Wallet, "w", `note ${text}`))
+const note = (text) => Effect.orDie(call(Wallet, "w", `note ${text}`, { once: text }))
 const force = Effect.flatMap(Job.executionId({ id: "a" }), (id) => ActorWorkflows.resume(Job, id, { force: true }))
 const serve = (host, effect, ...layers) =>
   Effect.tap(
@@ -150,23 +149,6 @@ story("a result outside of its Schema blocks its execution", function*({ host, u
   expect([yield* statusAfter(a, 20_000), paid]).toEqual(["blocked", 1])
   yield* a.run(interrupt())
   expect([yield* statusAfter(a, 20_000), paid]).toEqual(["interrupted", 1])
-}, { crashes: true })
-
-story("an attempt that omits a call is blocked, until a resume with force", function*({ host, log, step }) {
-  const provider = Effect.tapError(atFirst(1, Effect.fail("down")), () => note("failure"))
-  const a = yield* serve(host, Activity.retry(step("ship", Effect.andThen(note("begin"), provider)), { times: 3 }))
-  expect([yield* statusAfter(a, 20_000), log.length]).toEqual(["blocked", 2])
-  yield* a.run(force)
-  expect(yield* outcomeAfter(a, 5_000)).toEqual(["succeeded", ["begin", "failure"]])
-}, { crashes: true })
-
-story("an activity that has died does not rely on a call that it has undone", function*({ host, log, step }) {
-  const charge = Effect.andThen(atFirst(1, Effect.die("reset")), Effect.sync(() => log.push("charged")))
-  const release = Effect.orDie(
-    Effect.flatMap(DurableActor.ref(Wallet, "w"), (ref) => DurableActor.execute(ref, message("note release")))
-  )
-  const a = yield* serve(host, step("book", Effect.andThen(note("reserve"), Effect.onError(charge, () => release))))
-  expect([yield* outcomeAfter(a, 20_000), log]).toEqual([["blocked", ["reserve", "release"]], ["book", "book"]])
 }, { crashes: true })
 
 story("a release that throws in one branch does not forget the running step of another", function*(office) {

@@ -203,7 +203,7 @@ story("each use of a sleep sleeps, and a later use makes the same tokens", funct
 story("equal calls of a loop and of its compensations each take effect once", function*({ host, step }) {
   const Wallet = puppet("Wallet")
   const note = (text) =>
-    step(text, Effect.andThen(Effect.orDie(call(Wallet, "w", `note ${text}`)), Effect.sleep(1_000)))
+    step(text, Effect.andThen(Effect.orDie(call(Wallet, "w", `note ${text}`, { once: text })), Effect.sleep(1_000)))
   const layer = body(function*() {
     for (const _ of [1, 2]) yield* Workflow.withCompensation(note("debit"), () => Effect.orDie(note("refund")))
     return yield* Effect.fail("no")

@@ -32,7 +32,7 @@ const Order = puppet("Order", {
     return "placed"
   },
   charge: ({ attempt }) =>
-    Effect.andThen(call(Wallet, "bank", "pay"), attempt < 2 ? Effect.fail("down") : Effect.succeed("charged")),
+    Effect.andThen(call(Wallet, "bank", "pay", { once: "charge" }), attempt < 2 ? Effect.fail("down") : Effect.succeed("charged")),
   refuse: () => Effect.fail("no"),
   close: (self) => self.delete()
 }, {
@@ -73,7 +73,7 @@ const ends: Record<string, number> = {}
 const note = (end) => Effect.sync(() => ends[end] = (ends[end] ?? 0) + 1)
 
 const shipping = body(function*(id) {
-  const debit = activity("debit", Effect.orDie(call(Wallet, "buyer", "pay")))
+  const debit = activity("debit", Effect.orDie(call(Wallet, "buyer", "pay", { once: "debit" })))
   yield* Workflow.withCompensation(debit, () => Effect.ignore(activity("refund", note("compensated"))))
   const limiter = yield* RateLimiter.RateLimiter
   yield* activity("turn", Effect.orDie(limiter.consume({ key: id, limit: 1, window: "1 hour", onExceeded: "delay" })))

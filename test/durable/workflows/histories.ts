@@ -31,7 +31,7 @@ export const layersOf = (log, isRecording) => {
     activity(
       name,
       Effect.flatMap(
-        Effect.orDie(ask(Till, name, new Add({ amount: 5 }))),
+        Effect.orDie(ask(Till, name, new Add({ amount: 5 }), { once: "pay" })),
         (sum) => isRecording ? Effect.never : Effect.succeed(`${sum}`)
       )
     )

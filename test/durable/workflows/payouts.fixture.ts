@@ -52,7 +52,7 @@ const payout = (version) => ({ id }) =>
       Effect.orDie(
         Effect.flatMap(
           DurableActor.ref(Wallet, `${id % 16}`),
-          (wallet) => DurableActor.tell(wallet, new Book({ line: `${what} ${id}` }))
+          (wallet) => DurableActor.tell(wallet, new Book({ line: `${what} ${id}` }), { once: what })
         )
       )
     const activity = (name, work = book(name)) =>
