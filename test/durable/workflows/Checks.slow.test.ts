@@ -5,8 +5,9 @@ import { Activity, Workflow } from "effect/workflow"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ActorCheck } from "synod/lab"
 import { gives } from "../../lab/applications/toys.js"
+import { tell } from "../actors/bank.js"
 import { body, declare, interrupt, Job, signal, start, wait } from "./office.js"
-import { payoutCheck, refund, Wallet } from "./payouts.js"
+import { payoutCheck, Refund, refund, Wallet } from "./payouts.js"
 
 const checkOf = (services, rest = {}) => ({
   actors: [Wallet, ActorWorkflows.engine()],
@@ -150,6 +151,14 @@ it("an interruption compensates whatever has been done, whenever it comes", () =
 
 it("an execution without the layer of its workflow is a deadlock, with the cause", () =>
   gives(checkOf(Layer.empty), "violated", "violated: no deadlocks", "BLOCKED, because this host has no version 1"))
+
+it("an activity whose call is refused is a deadlock, with the refusal", () => {
+  const services = body(function*() {
+    yield* activity("refund", Effect.orDie(tell(Wallet, "ann", new Refund())))
+    return "done"
+  })
+  return gives(checkOf(services, { maxFaults: 0 }), "violated", "violated: no deadlocks", "must say how often")
+})
 
 it("a body that changes a variable is not explored", () => {
   let runs = 0

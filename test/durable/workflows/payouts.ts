@@ -5,7 +5,7 @@ import { Actor, DurableActor } from "synod/durable"
 import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { ActorCheck } from "synod/lab"
 
-class Refund extends Actor.Message("Refund") {}
+export class Refund extends Actor.Message("Refund") {}
 export const Wallet = DurableActor.make("Wallet", { messages: [Refund], state: Schema.Int, initial: () => 0 })
   .on({ Refund: (refunds) => refunds + 1 })
 export const refund = Effect.orDie(Effect.flatMap(DurableActor.ref(Wallet, "ann"), DurableActor.tell(new Refund(), { once: "refund" })))

@@ -5,7 +5,7 @@ import { Cron, Effect, Queue, Schedule, Schema, Semaphore, Stream } from "effect
 import { Actor, DurableActor } from "synod/durable"
 import { ActorCheck } from "synod/lab"
 import { inSoak, isSoak } from "../../scale.js"
-import { check, type Code, ends, get, gives, go, is, next, pair, put, tell, Toy, work } from "./toys.js"
+import { check, type Code, ends, get, gives, go, is, next, pair, put, tell, tellOnce, Toy, work } from "./toys.js"
 
 const { choose, mayFail } = ActorCheck
 const table = ActorCheck.table<number>("table")
@@ -342,7 +342,7 @@ describe("work without an end", () => {
     Go,
     Next: (self) => self.publish("done"),
     Work: (_, { id }) =>
-      id === "a" ? Effect.asVoid(Effect.all([tell("b", go), eventOf("b", 0)])) : Effect.succeed(next),
+      id === "a" ? Effect.asVoid(Effect.all([tellOnce("b", go), eventOf("b", 0)])) : Effect.succeed(next),
     job: { concurrency: 1 }
   })
 })

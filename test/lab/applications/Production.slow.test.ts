@@ -16,7 +16,7 @@ import {
   pair,
   put,
   Refuse,
-  tell,
+  tell, tellOnce,
   Toy,
   toy,
   work
@@ -182,7 +182,7 @@ describe("jobs", () => {
       Work: () => hasBug ? Effect.flatMap(mails.get("ann"), (count) => count ? Effect.void : mail()) : mailOnce("ann")
     }, oneMail))
   pair(
-    "make a call once for each content, whatever their attempts leave out",
+    "make a call once for each name, whatever their attempts leave out",
     "violated: claim",
     (hasBug) =>
       check(
@@ -192,8 +192,8 @@ describe("jobs", () => {
           Work: () =>
             Effect.gen(function*() {
               const text = yield* ActorCheck.choose("1", "2")
-              if (hasBug || text === "1") yield* Effect.orDie(tell("b", put(text)))
-              yield* Effect.orDie(tell("b", put("2")))
+              if (hasBug || text === "1") yield* Effect.orDie(tellOnce("b", put(text), "first"))
+              yield* Effect.orDie(tellOnce("b", put("2"), "second"))
               yield* ActorCheck.mayFail(Effect.void)
             })
         },
@@ -279,7 +279,7 @@ describe("jobs", () => {
     ["1", "2", "3"],
     check({ Go, Work: () => Effect.map(ActorCheck.choose("1", "2", "3"), put) })
   )
-  ends("call an actor once in all their attempts", ["1"], check({ Go, Work: () => tell("a", put("1")) }))
+  ends("call an actor once in all their attempts", ["1"], check({ Go, Work: () => tellOnce("a", put("1")) }))
   ends(
     "cause webhooks, which may repeat and overtake the result",
     ["wr", "rw", "wwr", "wrw", "rww"],
@@ -348,11 +348,11 @@ describe("a handler", () => {
       }, oneMail)
   )
   it("that runs again does not repeat its calls", () =>
-    gives(check({ Go: () => tell("b", put("1")) }, { atEnd: is("b", "1") }), "holds"))
+    gives(check({ Go: () => tellOnce("b", put("1")) }, { atEnd: is("b", "1") }), "holds"))
   it("that runs again does not repeat a call that took effect at its second try", () => {
     // the first message stores its actor, and so would use up its key
-    const first = Effect.all([tell("b", put("0")), tell("b", next), get("b")])
-    const again = Effect.andThen(tell("b", put("1")), tell("b", next))
+    const first = Effect.all([tellOnce("b", put("0")), tellOnce("b", next), get("b")])
+    const again = Effect.andThen(tellOnce("b", put("1")), tellOnce("b", next))
     const code: Code = {
       Go: () => Effect.flatMap(first, ([, , state]) => state === "0" ? again : Effect.void),
       Next: (_, state) => state === "0" ? state : `${state}2`
@@ -368,7 +368,7 @@ describe("a handler", () => {
         {
           Go: (self) =>
             Effect.andThen(
-              hasBug ? tell("b", put("1")) : Effect.sync(() => self.send(Toy, "b", put("1"))),
+              hasBug ? tellOnce("b", put("1")) : Effect.sync(() => self.send(Toy, "b", put("1"))),
               Effect.die("oops")
             )
         },

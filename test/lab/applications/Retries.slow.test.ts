@@ -2,7 +2,7 @@
 import { describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { ActorCheck } from "synod/lab"
-import { check, type Code, ends, get, gives, go, next, put, Refuse, tell, Toy, work } from "./toys.js"
+import { check, type Code, ends, get, gives, go, next, put, Refuse, tell, tellOnce, Toy, work } from "./toys.js"
 
 const calm = { maxFaults: 0, allow: ["dead letters"] } as const
 /** It crashes until `Put` has come, which is always behind it. */
@@ -29,7 +29,7 @@ describe("a reminder that has crashed", () => {
     check(
       {
         Go: (self) => self.remind("r", { after: 5 }, next),
-        Next: () => Effect.andThen(tell("a", put("p")), ActorCheck.mayFail(Effect.void))
+        Next: () => Effect.andThen(tellOnce("a", put("p")), ActorCheck.mayFail(Effect.void))
       },
       { ...calm, clients: { ann: tell("b", go) } }
     )
@@ -62,7 +62,7 @@ describe("a result whose job is cancelled after its crash", () => {
         ? (self.run(work(), { name: "j" }), "r")
         : (self.cancelJob("j"), "c"),
     Work: () => Effect.succeed(next),
-    Next: (_, state) => state === "r" ? Effect.andThen(tell("b", go), Effect.die("too early")) : `${state}n`
+    Next: (_, state) => state === "r" ? Effect.andThen(tellOnce("b", go), Effect.die("too early")) : `${state}n`
   }
   const options = { maxFaults: 0, allow: ["crashes", "dead letters"], clients: { ann: tell("a", go) } } as const
   ends("does not arrive", ["c"], check(code, options))

@@ -210,7 +210,7 @@ describe("a query", () => {
 })
 
 describe("the transaction of a job", () => {
-  const Work = (job) => Effect.asVoid(ActorCheck.mayFail(transaction(puts("a", job.text))))
+  const Work = (job) => Effect.asVoid(ActorCheck.mayFail(transaction(puts("a", job.text), { once: "put" })))
   const job = { retry: Schedule.recurs(1), onGiveUp: () => next }
   ends("takes effect once", ["", "t"], check({ Go: (self) => self.run(work("b")), Work, job }))
   ends(
@@ -219,7 +219,7 @@ describe("the transaction of a job", () => {
     check(
       {
         Go: (self) => (self.send(Toy, "a", put("s")), self.run(work())),
-        Work: () => Effect.asVoid(transaction(puts("a", "b")))
+        Work: () => Effect.asVoid(transaction(puts("a", "b"), { once: "put" }))
       },
       { ...calm, clients: { ann: tell("c", go) } }
     )

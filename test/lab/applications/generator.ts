@@ -160,7 +160,7 @@ const partsOf = ({ parts }, context) =>
 const call = (action, context) => {
   const { hasKey, how = "ask", next, retries = 0, timeout, to } = action
   const message = new (how === "ask" ? Ask : Tell)(lineOf(action, context))
-  const options = hasKey ? { key: `${next.name} ${context.by}` } : {}
+  const options = hasKey ? { key: `${next.name} ${context.by}` } : { once: next.name }
   return DurableActor.ref(context.types[to], to).pipe(
     Effect.flatMap((ref) =>
       action.parts === undefined

@@ -71,8 +71,11 @@ export const toy = ({ Go, Next, Put, Work = () => Effect.void, ...settings }: Co
 
 export const tell = (id: string, message: Message, key?: string) =>
   Effect.flatMap(DurableActor.ref(Toy, id), DurableActor.tell(message, { key }))
-export const execute = (id: string, message: Message) =>
-  Effect.flatMap(DurableActor.ref(Toy, id), DurableActor.execute(message))
+export const execute = (id: string, message: Message, options?: DurableActor.CallOptions) =>
+  Effect.flatMap(DurableActor.ref(Toy, id), DurableActor.execute(message, options))
+/** A tell of a handler or a job. Its name is its message. */
+export const tellOnce = (id: string, message: Message, once = JSON.stringify(message)) =>
+  Effect.flatMap(DurableActor.ref(Toy, id), DurableActor.tell(message, { once }))
 export const get = (id: string) => Effect.flatMap(DurableActor.ref(Toy, id), DurableActor.ask(new Get()))
 
 /** By default, ann sends `Go` to the actor "a", which gets it exactly once despite a fault. */

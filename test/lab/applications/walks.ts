@@ -13,7 +13,7 @@ import { Runner } from "../../../src/lab/applications/internal/tasks/Runner.js"
 import { borrow } from "../../../src/lab/applications/internal/tasks/Sources.js"
 import { prepare } from "../../../src/lab/applications/internal/variables/prepare.js"
 import { pickerOf } from "./generator.js"
-import { check, type Code, execute, get, Go, go, Next, next, put, Refuse, tell, Toy, work } from "./toys.js"
+import { check, type Code, execute, get, Go, go, Next, next, put, Refuse, tell, tellOnce, Toy, work } from "./toys.js"
 
 export type Walk = Pick<Counterexample, "moves" | "violations" | "world">
 
@@ -93,24 +93,24 @@ const stamp = (message: Go | Next) => Effect.flatMap(DurableActor.ref(Stamped, "
 export const applications: Readonly<Record<string, ActorCheck.Options>> = {
   "asks behind sends": two({
     Go: (self) => self.id === "a" ? self.send(Toy, "b", go) : twice,
-    Next: () => Effect.andThen(tell("b", put("n")), get("b"))
+    Next: () => Effect.andThen(tellOnce("b", put("n")), get("b"))
   }),
   "concurrent asks": two({
     Go: () =>
       Effect.map(
-        Effect.all([get("b"), get("b"), tell("b", put("g")), count("x"), count("x")], { concurrency: 5 }),
+        Effect.all([get("b"), get("b"), tellOnce("b", put("g")), count("x"), count("x")], { concurrency: 5 }),
         String
       ),
     Next: () => Effect.race(get("b"), get("c"))
   }),
   "cycles": check({ Go: (self) => orElse(get(after(self.id))) }, ring("a", "b", "c")),
   "timeouts": two({
-    Go: () => orElse(Effect.retry(Effect.timeout(tell("b", next), 50), { times: 1 })),
+    Go: () => orElse(Effect.retry(Effect.timeout(tellOnce("b", next), 50), { times: 1 })),
     Next: () => orElse(Effect.timeout(Effect.delay(twice, 10), 20))
   }),
   "a stepTimeout": two({
     stepTimeout: 500,
-    Go: () => Effect.andThen(tell("b", put("g")), twice),
+    Go: () => Effect.andThen(tellOnce("b", put("g")), twice),
     Next: () => Effect.never
   }),
   "keys": check(
@@ -123,13 +123,13 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
   ),
   "crashes": two({
     Go: (self) => (self.send(Toy, "b", next), self.remind("again", { after: 5 }, next)),
-    Next: () => Effect.andThen(tell("c", put("n")), Effect.die("no"))
+    Next: () => Effect.andThen(tellOnce("c", put("n")), Effect.die("no"))
   }),
   "retries": two({
     Go: (
       self
     ) => (self.run(work()), self.remind("once", { after: 5 }, next), self.remind("tick", { every: 60_000 }, next)),
-    Next: (_, state) => Effect.andThen(tell("b", put("n")), ActorCheck.mayFail(Effect.succeed(`${state}n`))),
+    Next: (_, state) => Effect.andThen(tellOnce("b", put("n")), ActorCheck.mayFail(Effect.succeed(`${state}n`))),
     Work: () => Effect.succeed(next)
   }),
   "strict order": two({
@@ -137,7 +137,7 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Go: (self) => (self.send(Toy, "b", next), self.send(Toy, "b", put("g"))),
     Next: (self, state) =>
       self.id === "b" && state === ""
-        ? Effect.andThen(tell("c", put("n")), Effect.die("no"))
+        ? Effect.andThen(tellOnce("c", put("n")), Effect.die("no"))
         : self.send(Toy, "b", put("n"))
   }),
   "onWake": check({
@@ -152,14 +152,14 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Go: twoJobs,
     Next: (self) =>
       self.id === "a"
-        ? Effect.andThen(tell("b", put("w")), get("b"))
+        ? Effect.andThen(tellOnce("b", put("w")), get("b"))
         : self.remind("tick", { every: 1_000 }, put("t")),
     Work: () => Effect.map(twice, put)
   }),
   "an onWake that fails": check({
     onWake: () => next,
     Next: (self, state) =>
-      self.id === "a" && Effect.andThen(tell("b", put("w")), state === "" ? Effect.die("no") : get("b")),
+      self.id === "a" && Effect.andThen(tellOnce("b", put("w")), state === "" ? Effect.die("no") : get("b")),
     Go: () => "go"
   }),
   "jobs that ask": two({
@@ -167,7 +167,7 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Go: (self) => (twoJobs(self, ""), self.send(Toy, "b", put("s"))),
     Next: () => twice,
     Work: ({ text }) =>
-      count("j").pipe(Effect.andThen(tell("b", put(text))), Effect.andThen(execute("a", next)), Effect.as(put("r")))
+      count("j").pipe(Effect.andThen(tellOnce("b", put(text))), Effect.andThen(execute("a", next, { once: "next" })), Effect.as(put("r")))
   }),
   "jobs that are given up": two({
     Go: twoJobs,
@@ -191,7 +191,7 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
       count(key).pipe(
         Effect.andThen(ActorCheck.notify(Toy, "b", put(key))),
         Effect.andThen(twice),
-        Effect.andThen(execute("a", next))
+        Effect.andThen(execute("a", next, { once: "next" }))
       )
   }),
   "reminders": two(reminding, { clock: "stored" }),

@@ -10,13 +10,15 @@ import { replay } from "./replay/replay.js"
 import { reportOf } from "./report.js"
 import { recordsOf } from "./story.js"
 import { canRunMicrotasks } from "./tasks/Promises.js"
-import type { Options } from "./types.js"
+import { noRefusedCalls, type Options } from "./types.js"
 import { prepare, type Prepared } from "./variables/prepare.js"
 
 const decide = (application: Application, prepared: Prepared): Checked => {
   const exploration = explore(application, prepared)
   const { counterexample } = exploration
-  const mismatch = counterexample && replay(exploration.worlds, prepared.services, counterexample)
+  const mismatch = counterexample === undefined || counterexample.violations[0]?.name === noRefusedCalls
+    ? undefined
+    : replay(exploration.worlds, prepared.services, counterexample)
   const report = reportOf(exploration, mismatch)
   const readings = report.story.includes("") ? report.story.slice(report.story.indexOf("")) : []
   const failure = [report.text.split("\n\n")[0], ...readings].join("\n")

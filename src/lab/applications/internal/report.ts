@@ -11,7 +11,7 @@ import { eachRunEnds } from "./search/Search.js"
 import { recordsOf } from "./story.js"
 import { codeOfDate } from "./tasks/Cases.js"
 import { manyAttempts } from "./tasks/job.js"
-import { problems, type Report, type Verdict } from "./types.js"
+import { problems, type Report, type Verdict, noRefusedCalls } from "./types.js"
 import { viewOf } from "./view.js"
 
 const counted = (count: number, noun: string): string =>
@@ -217,7 +217,8 @@ const textOf = (
   const verdicts = shown.map(({ name, reason, verdict }) => `${verdict}: ${name}${reason ? `: ${reason}` : ""}`)
   const steps = story.length === 0 ? [] : ["", ...story]
   if (verdict === "violated" && story.length > 0) {
-    return [...verdicts, ...steps, "", "The real runtime has repeated this run."].join("\n")
+    const isReplayed = claims.every(({ name }) => name !== noRefusedCalls)
+    return [...verdicts, ...steps, ...isReplayed ? ["", "The real runtime has repeated this run."] : []].join("\n")
   }
   return [
     ...sampled === undefined ? [] : [`holds for a sample of ${sampled.join(" and ")}`],
@@ -241,6 +242,7 @@ export const reportOf = (exploration: Exploration, mismatch?: string): Report =>
   const builtIn = [
     ...problems.filter((one) => !given.allow.includes(one)).map((one) => `no ${one}`),
     "no failed clients",
+    ...counterexample?.violations[0]?.name === noRefusedCalls ? [noRefusedCalls] : [],
     ...given.claims.some(({ kind }) => kind === "atEnd") ? [eachRunEnds] : []
   ]
   const verdictOf = (name: string): Report["claims"][number] => {

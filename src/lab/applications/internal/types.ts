@@ -70,6 +70,9 @@ export interface View {
 
 export type Claims = Readonly<Record<string, (view: View) => boolean>>
 
+/** A call that production refuses ends the search, and nothing allows it. The real runtime would hold its work for a release. */
+export const noRefusedCalls = "no refused calls"
+
 export const problems = ["dead letters", "deadlocks", "crashes"] as const
 export type Problem = typeof problems[number]
 

@@ -200,7 +200,7 @@ export class Move {
   }
 
   /** Makes the next state violate a claim of each check, unless the user allows that. */
-  report(problem: Problem | "failed clients", text: string): void {
+  report(problem: Problem | "failed clients" | "refused calls", text: string): void {
     if (!this.application.allow.some((one) => one === problem)) this.set("problem", problem, text)
   }
 }

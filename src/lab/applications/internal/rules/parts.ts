@@ -53,7 +53,7 @@ const areSame = (move: Move, parts: Call["parts"] = [], first: Call["parts"] = [
 
 /** Returns the outcome of a call whose key belongs to a transaction with other parts. */
 export const refusalOf = (move: Move, { key, parts }: Call, first: Call["parts"]): string | undefined => {
-  if (key!.isDerived || areSame(move, parts, first)) return undefined
+  if (key?.isDerived === true || areSame(move, parts, first)) return undefined
   const detail = reusedKey(key!)
   return textOfBytes(records.outcome.encode({ _tag: "Refused", reason: "KeyReused", detail }))
 }

@@ -267,6 +267,10 @@ export const effects: Effects = { answer, takeEffect }
 /** Lets the end of a task take effect. */
 export const settle = (move: Move, name: string, end: End | undefined): void => {
   if (end === undefined) return
+  if ("misuse" in end && end.misuse !== undefined) {
+    move.report("refused calls", `${placeOf(move.get("task", name)!.input)} is refused: ${end.misuse}`)
+    return move.set("task", name, undefined)
+  }
   if (end._tag === "Step") return end.isPostponed ? postpone(move, name, end) : commit(move, name, end)
   const { input } = move.get("task", name)!
   if (input._tag !== "Client") return endAttempt(move, name, end, () => failOver(move, input.actor))

@@ -83,7 +83,7 @@ export const continueTransaction = (move: Move, name: string, transaction: Trans
   if (stall === undefined && move.fault(["timeout"]) !== undefined) return expire(move, name, transaction, true)
   if (stall === undefined && holdsUp(move, to, name)) return expire(move, name, transaction, false)
   requireIdle(move, to)
-  const part = { to, message, isAsk: true, caller: call.caller, isPart: true } as const
+  const part = { to, message, isAsk: true, caller: call.caller, isPart: true, isReadOnly: call.isReadOnly } as const
   beginStep(move, to, {
     _tag: "Part",
     transaction: name,

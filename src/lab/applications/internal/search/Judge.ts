@@ -1,4 +1,5 @@
 /** Decides the claims in one state. A claim runs once for each combination of the cells that it can see. */
+import { noRefusedCalls } from "../types.js"
 import { StateTable } from "../../../checker/internal/tables/StateTable.js"
 import type { Claim } from "../Application.js"
 import { type Cells, taskIn } from "../rules/cells.js"
@@ -99,6 +100,7 @@ export class Judge {
       const reason = kind === "lock" ? `${name} stays locked by a transaction` : task && obstacleOf(runner, task)
       if (reason !== undefined) found.push({ name: "no deadlocks", reason })
     }
-    return found
+    const refusal = found.find(({ name }) => name === noRefusedCalls)
+    return refusal === undefined ? found : [refusal]
   }
 }

@@ -214,6 +214,8 @@ export interface StepEnd {
   /** What the key of the call keeps, if it is used up. */
   readonly key: "outcome" | "dead letter" | undefined
   readonly isDeadLetter: boolean
+  /** Why a call of its handler was refused. */
+  readonly misuse?: string | undefined
   /** True if a strict send has failed. It has then taken no step, and stays the first of its queue. */
   readonly isPostponed: boolean
   readonly isDeleted: boolean
@@ -229,7 +231,7 @@ export type End =
   | StepEnd
   | { readonly _tag: "Succeeded"; readonly result: Packed | undefined }
   /** `maxAttempts` is what the Schedule of a job allows for this error. */
-  | { readonly _tag: "Failed"; readonly detail: string; readonly maxAttempts: number; readonly isCrash?: boolean }
+  | { readonly _tag: "Failed"; readonly detail: string; readonly maxAttempts: number; readonly isCrash?: boolean; readonly misuse?: string | undefined }
 
 /** What a task does after the last entry of its tape. */
 export interface Run {

@@ -96,7 +96,8 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
       Effect.map(
         givenUp === undefined ? maxAttemptsOf(attempted, cause, limits, history) : Effect.succeed(0),
         (maxAttempts) => {
-          sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash: ![...defectsOf(cause)].every(isPassedOn) }
+          const isCrash = ![...defectsOf(cause)].every(isPassedOn)
+          sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash, misuse: origin.misuse?.message }
         }
       )
     )

@@ -16,6 +16,7 @@ import { isNameOfResult, markOf, retryOf } from "../../../../durable/actors/inte
 import { originOfCall, originOfResult, originOfSend } from "../../../../durable/actors/internal/rows/origins.js"
 import * as records from "../../../../durable/actors/internal/rows/records.js"
 import * as rowKeys from "../../../../durable/actors/internal/rows/rowKeys.js"
+import { Misuse } from "../../../../durable/actors/internal/runtime/Holds.js"
 import type { ActorType } from "../../../../durable/actors/internal/schemas/ActorType.js"
 import type { Draft } from "../../../../durable/actors/internal/step/Draft.js"
 import { TimedOut } from "../../../../durable/actors/internal/step/timeouts.js"
@@ -125,7 +126,7 @@ const itemOf = (
     return new SendItem(epoch, delivery, { ...body, isAsk: false, origin })
   }
   const { caller, isAsk, isPart, isReadOnly, key } = item.call
-  if (isPart === true) return partItemOf(features, epoch, delivery, { ...body, caller })
+  if (isPart === true) return partItemOf(features, epoch, delivery, { ...body, caller }, isReadOnly)
   // only a call that names its actor is told that its key has stayed unused
   const origin = key?.isDerived === true ? originOfCall("sender") : undefined
   const call = new CallItem(epoch, delivery, { ...body, isAsk, caller, origin, isReadOnly })
@@ -212,6 +213,13 @@ export const sendOf = ({ body }: { readonly body: Uint8Array }): StepEnd["sends"
   return { to: { type, id }, message: pack(message) }
 }
 
+/** Production holds a handler that has made a refused call. Only a read gives the refusal to its caller, who reports it. */
+const refused = (end: StepEnd, { item }: StepInput, { message: detail }: Misuse): StepEnd => {
+  if (item._tag !== "Call" || item.call.isReadOnly !== true) return { ...end, misuse: detail }
+  const outcome = textOfBytes(records.outcome.encode({ _tag: "Refused", reason: "Misuse", detail }))
+  return { ...end, crash: undefined, outcome, vote: end.vote && { ...end.vote, outcome } }
+}
+
 export interface StepParts {
   readonly epoch: TaskEpoch
   readonly type: ActorType
@@ -267,7 +275,7 @@ export const beginStep = (sandbox: Sandbox, input: StepInput, parts: StepParts):
     }
     const [crash, error] = [record.detail ?? undefined, record.cause && Cause.squash(record.cause)]
     const { cancelledNames: cancelledJobs = [], withdrawnNames = [] } = jobs ?? {}
-    sandbox.end = {
+    const end: StepEnd = {
       _tag: "Step",
       ...effectsOf(
         epoch,
@@ -285,6 +293,7 @@ export const beginStep = (sandbox: Sandbox, input: StepInput, parts: StepParts):
       isPassedOn: isPassedOn(error) || error instanceof TimedOut,
       time: sandbox.lastTime
     }
+    sandbox.end = error instanceof Misuse ? refused(end, input, error) : end
     sandbox.onIdle = constVoid
     // the sandbox refuses a task that has left something behind, so a stop must not hide that
     if (!sandbox.isWaiting) sandbox.interrupt()

@@ -2,6 +2,7 @@
 import type { Features } from "../../../../durable/actors/internal/features.js"
 import { nameOfParts } from "../../../../durable/actors/internal/keys/marks.js"
 import type { Delivery, Epoch, Row } from "../../../../durable/actors/internal/partition/Epoch.js"
+import { isRead, originOfRead } from "../../../../durable/actors/internal/rows/origins.js"
 import * as records from "../../../../durable/actors/internal/rows/records.js"
 import { actorKey } from "../../../../durable/actors/internal/rows/rowKeys.js"
 import { type ClientOf, type Part, transactionType } from "../../../../durable/actors/internal/rows/transactions.js"
@@ -14,7 +15,8 @@ const callOf = (parts: ReadonlyArray<Part>): Call => ({
   message: ["transaction", ""],
   parts: parts.map(({ id, isHot, message, type }) => ({ to: { type, id }, message: pack(message), isHot })),
   isAsk: true,
-  caller: parts[0]!.caller
+  caller: parts[0]!.caller,
+  ...isRead(parts[0]!.origin) && { isReadOnly: true }
 })
 
 export const callOfBegin = ({ isAnonymous, key: { isDerived, text }, parts }: records.BodyOf<"Begin">): Call => {
@@ -46,10 +48,12 @@ export const partItemOf = (
   { transactions }: Features,
   epoch: Epoch,
   delivery: Delivery,
-  { caller, id, message, type }: Pick<Part, "caller" | "id" | "message" | "type">
+  { caller, id, message, type }: Pick<Part, "caller" | "id" | "message" | "type">,
+  isReadOnly = false
 ): ChainItem => {
   const address = { type, id, actor: actorKey(type, id) }
-  const part = { ...address, position: 0, isHot: false, message, caller, origin: undefined, trace: undefined }
+  const origin = isReadOnly ? originOfRead("sender") : undefined
+  const part = { ...address, position: 0, isHot: false, message, caller, origin, trace: undefined }
   const prepare = { id: "task", record: "", home: 0, parts: [part], prepared: [], hasWrites: false }
   const call = { ...delivery.call, body: records.body.encode({ _tag: "Prepare", ...prepare }) }
   return new ChainItem(transactions, epoch, { ...delivery, call }, prepare)
