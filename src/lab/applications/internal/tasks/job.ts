@@ -87,6 +87,10 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
   const attempted = { epoch, actorKey: actorKey(actor.type, actor.id), row, options, failures: undefined }
   const timeout = clampedMillis(options?.timeout ?? settings.jobTimeout)
   const option = options?.timeout === undefined ? "jobTimeout" : "timeout"
+  const origin = new Origin(epoch, attempted.actorKey, () => ({ name: "" }), undefined, {
+    work: () => ({ partition: 0 }),
+    gate: (callee, deadline) => earlierSteps(epoch, { from: attempted.actorKey, callee, deadline, needsNoCommit: true })
+  })
   let hasEnded = false
   const fail = (cause: Cause.Cause<unknown>): void => {
     const detail = textOf(cause)
@@ -110,10 +114,6 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
     if (sandbox.pauses !== sandbox.interruptAt) expire()
     if (hasEnded) sandbox.pauses++
   }
-  const origin = new Origin(epoch, attempted.actorKey, () => ({ name: "" }), undefined, {
-    work: () => ({ partition: 0 }),
-    gate: (callee, deadline) => earlierSteps(epoch, { from: attempted.actorKey, callee, deadline, needsNoCommit: true })
-  })
   sandbox.interrupt = () => {
     hasEnded = true
     interrupt(fiber!)
