@@ -148,7 +148,10 @@ export const RepaymentLive = Repayment.toLayer(({ order, payment }) =>
       Effect.retry(Schedule.spaced("3 seconds")) // a debt is never given up
     )
     yield* Activity.make({ name: "refund", execute: Effect.orDie(refund) })
-    const report = Effect.flatMap(DurableActor.ref(Order, order), DurableActor.execute(new Refunded(), { once: "report" }))
+    const report = Effect.flatMap(
+      DurableActor.ref(Order, order),
+      DurableActor.execute(new Refunded(), { once: "report" })
+    )
     yield* Activity.make({ name: "report", execute: Effect.orDie(report) })
   })
 )

@@ -99,7 +99,9 @@ story("executions that fill the outbox after a takeover can still make their tra
   })
   const pay = (id) =>
     Effect.orDie(
-      DurableActor.transaction(["from", "to"].map((side) => DurableActor.part(Wallet, side + id, new Add())), { once: "pay" })
+      DurableActor.transaction(["from", "to"].map((side) => DurableActor.part(Wallet, side + id, new Add())), {
+        once: "pay"
+      })
     )
   const layerOf = (work) =>
     body(function*(id) {

@@ -155,7 +155,10 @@ for (const isCompensation of [false, true]) {
       const Wallet = puppet("Wallet")
       const layerOf = (name) =>
         body(function*() {
-          const pay = step(name, Effect.andThen(Effect.orDie(call(Wallet, "w", "note paid", { once: "pay" })), Effect.sleep(2_000)))
+          const pay = step(
+            name,
+            Effect.andThen(Effect.orDie(call(Wallet, "w", "note paid", { once: "pay" })), Effect.sleep(2_000))
+          )
           if (!isCompensation) return yield* pay
           yield* Workflow.withCompensation(step("hold"), () => Effect.ignore(pay))
           return yield* Effect.fail("no")

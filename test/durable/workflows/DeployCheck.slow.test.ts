@@ -177,23 +177,29 @@ story("the check names missing versions, and the patches whose earlier path is n
   expect(yield* checked(office, release(true))).toMatchObject({ _tag: "Safe", versions: [], patches: [] })
 })
 
-story("the check knows the limit of a history, and accepts a migration under an unfinished activity", function*(office) {
-  class Add extends Actor.Request("Add", { success: Schema.Void }) {}
-  const declared = { messages: [Add], state: Schema.Int, initial: () => 0 }
-  const Before = DurableActor.make("Sum", declared)
-  const migration = { from: Before, state: (sum) => sum, message: () => new Add() }
-  const After = DurableActor.make("Sum", { ...declared, version: 2, migration })
-  const layer = body(function*() {
-    return yield* office.step("add", Effect.andThen(Effect.orDie(ask(Before, "s", new Add(), { once: "add" })), Effect.never))
-  })
-  yield* opened(office, layer, ["a"], { actors: [Before.on({ Add: (sum) => Actor.reply(undefined, sum + 1) })] })
-  const causeWith = function*(node) {
-    return (yield* checked(office, layer, {}, node)).findings[0]?.cause
+story(
+  "the check knows the limit of a history, and accepts a migration under an unfinished activity",
+  function*(office) {
+    class Add extends Actor.Request("Add", { success: Schema.Void }) {}
+    const declared = { messages: [Add], state: Schema.Int, initial: () => 0 }
+    const Before = DurableActor.make("Sum", declared)
+    const migration = { from: Before, state: (sum) => sum, message: () => new Add() }
+    const After = DurableActor.make("Sum", { ...declared, version: 2, migration })
+    const layer = body(function*() {
+      return yield* office.step(
+        "add",
+        Effect.andThen(Effect.orDie(ask(Before, "s", new Add(), { once: "add" })), Effect.never)
+      )
+    })
+    yield* opened(office, layer, ["a"], { actors: [Before.on({ Add: (sum) => Actor.reply(undefined, sum + 1) })] })
+    const causeWith = function*(node) {
+      return (yield* checked(office, layer, {}, node)).findings[0]?.cause
+    }
+    expect(yield* causeWith({ actors: [Before] })).toBeUndefined()
+    expect(yield* causeWith({ actors: [After] })).toBeUndefined()
+    expect(yield* causeWith({ engine: { maxHistoryEntries: 2 } })).toMatch(/maxHistoryEntries/)
   }
-  expect(yield* causeWith({ actors: [Before] })).toBeUndefined()
-  expect(yield* causeWith({ actors: [After] })).toBeUndefined()
-  expect(yield* causeWith({ engine: { maxHistoryEntries: 2 } })).toMatch(/maxHistoryEntries/)
-})
+)
 
 story("a release is safe for an unread signal only if it names its deferred", function*(office) {
   const inner = office.step("inner", wait("inner"))

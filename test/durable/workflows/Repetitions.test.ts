@@ -36,7 +36,10 @@ story(
       "a",
       body(function*() {
         const end = Effect.suspend(() => log.length < 3 ? Effect.interrupt : Effect.void)
-        return yield* step("pay", Effect.all([debit("first"), Clock.currentTimeMillis, Effect.sleep(10), debit("second"), end]))
+        return yield* step(
+          "pay",
+          Effect.all([debit("first"), Clock.currentTimeMillis, Effect.sleep(10), debit("second"), end])
+        )
       }),
       { actors: [Wallet] }
     )
@@ -77,7 +80,10 @@ story("the activities of other branches do not block a retry that repeats its ca
   const failed = new Set()
   const pay = (millis) => {
     const provider = Effect.suspend(() => failed.has(millis) ? Effect.void : (failed.add(millis), Effect.fail("busy")))
-    const work = Effect.andThen(Effect.orDie(call(Wallet, "w", `note ${millis}`, { once: "pay" })), Effect.delay(provider, millis))
+    const work = Effect.andThen(
+      Effect.orDie(call(Wallet, "w", `note ${millis}`, { once: "pay" })),
+      Effect.delay(provider, millis)
+    )
     return Effect.retry(step(`pay ${millis}`, work), Schedule.spaced(millis === 100 ? 2_000 : 10))
   }
   const all = Effect.as(Effect.forEach([100, 200, 300], pay, { concurrency: 2 }), "paid")

@@ -259,7 +259,11 @@ story("a patch in a finalizer of a success is false after a loss", function*({ h
       yield* Workflow.addFinalizer(() =>
         Effect.flatMap(
           which,
-          (yes) => Effect.andThen(Effect.orDie(call(Notes, "n", yes ? "tap new" : "tap old", { once: "tap" })), Effect.sleep(10_000))
+          (yes) =>
+            Effect.andThen(
+              Effect.orDie(call(Notes, "n", yes ? "tap new" : "tap old", { once: "tap" })),
+              Effect.sleep(10_000)
+            )
         )
       )
       return "done"

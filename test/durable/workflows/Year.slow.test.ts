@@ -32,7 +32,10 @@ const Order = puppet("Order", {
     return "placed"
   },
   charge: ({ attempt }) =>
-    Effect.andThen(call(Wallet, "bank", "pay", { once: "charge" }), attempt < 2 ? Effect.fail("down") : Effect.succeed("charged")),
+    Effect.andThen(
+      call(Wallet, "bank", "pay", { once: "charge" }),
+      attempt < 2 ? Effect.fail("down") : Effect.succeed("charged")
+    ),
   refuse: () => Effect.fail("no"),
   close: (self) => self.delete()
 }, {

@@ -8,7 +8,9 @@ import { ActorCheck } from "synod/lab"
 export class Refund extends Actor.Message("Refund") {}
 export const Wallet = DurableActor.make("Wallet", { messages: [Refund], state: Schema.Int, initial: () => 0 })
   .on({ Refund: (refunds) => refunds + 1 })
-export const refund = Effect.orDie(Effect.flatMap(DurableActor.ref(Wallet, "ann"), DurableActor.tell(new Refund(), { once: "refund" })))
+export const refund = Effect.orDie(
+  Effect.flatMap(DurableActor.ref(Wallet, "ann"), DurableActor.tell(new Refund(), { once: "refund" }))
+)
 
 const Payout = Workflow.make("Payout", {
   payload: { id: Schema.String },

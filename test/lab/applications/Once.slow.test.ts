@@ -42,7 +42,10 @@ describe("a refused call is a violation, although it is caught and crashes are a
     it(`${name} in a job`, () => refuses(inJob(Effect.exit(call)), text))
   }
   it("a transaction that writes", () =>
-    refuses(inJob(Effect.exit(DurableActor.transaction([DurableActor.part(Tickets, "a", new Take())]))), "must say how often"))
+    refuses(
+      inJob(Effect.exit(DurableActor.transaction([DurableActor.part(Tickets, "a", new Take())]))),
+      "must say how often"
+    ))
 })
 
 it("a read needs no option", () => gives(check(inJob(get("a")), calm), "holds"))

@@ -16,7 +16,8 @@ import {
   pair,
   put,
   Refuse,
-  tell, tellOnce,
+  tell,
+  tellOnce,
   Toy,
   toy,
   work

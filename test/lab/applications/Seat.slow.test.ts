@@ -53,7 +53,9 @@ const shop = (...guards: ReadonlyArray<"order" | "seat">) => {
     return {
       Buy: () =>
         Effect.orDie(Effect.gen(function*() {
-          const isHeld = yield* DurableActor.ask(yield* DurableActor.ref(Seat, "A1"), new Hold({ order: self.id }), { once: "hold" })
+          const isHeld = yield* DurableActor.ask(yield* DurableActor.ref(Seat, "A1"), new Hold({ order: self.id }), {
+            once: "hold"
+          })
           if (isHeld) self.run(new Charge())
           return isHeld ? "paying" : "sold out"
         })),

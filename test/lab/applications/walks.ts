@@ -167,7 +167,11 @@ export const applications: Readonly<Record<string, ActorCheck.Options>> = {
     Go: (self) => (twoJobs(self, ""), self.send(Toy, "b", put("s"))),
     Next: () => twice,
     Work: ({ text }) =>
-      count("j").pipe(Effect.andThen(tellOnce("b", put(text))), Effect.andThen(execute("a", next, { once: "next" })), Effect.as(put("r")))
+      count("j").pipe(
+        Effect.andThen(tellOnce("b", put(text))),
+        Effect.andThen(execute("a", next, { once: "next" })),
+        Effect.as(put("r"))
+      )
   }),
   "jobs that are given up": two({
     Go: twoJobs,

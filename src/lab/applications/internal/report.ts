@@ -11,7 +11,7 @@ import { eachRunEnds } from "./search/Search.js"
 import { recordsOf } from "./story.js"
 import { codeOfDate } from "./tasks/Cases.js"
 import { manyAttempts } from "./tasks/job.js"
-import { problems, type Report, type Verdict, noRefusedCalls } from "./types.js"
+import { noRefusedCalls, problems, type Report, type Verdict } from "./types.js"
 import { viewOf } from "./view.js"
 
 const counted = (count: number, noun: string): string =>

@@ -239,7 +239,9 @@ export class Director {
     if (wait._tag === "Poll") this.stage.run(this.deliveryOf(call).release)
     const fault = entry.value === undefined ? undefined : records.outcome.decode(bytesOf(entry.value))
     if (fault === undefined) call.result = Exit.fail(new OutcomeUnknown({ reason: "Deadline" }))
-    else if (call.isLost === true && fault._tag === "Refused" && fault.reason !== "Unknown" && fault.reason !== "Misuse") {
+    else if (
+      call.isLost === true && fault._tag === "Refused" && fault.reason !== "Unknown" && fault.reason !== "Misuse"
+    ) {
       call.result = Exit.fail(new Refused({ reason: fault.reason, detail: fault.detail }))
     }
     // the node holds back the reminder that removes the events of a deleted actor

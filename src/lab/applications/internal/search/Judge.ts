@@ -1,11 +1,11 @@
 /** Decides the claims in one state. A claim runs once for each combination of the cells that it can see. */
-import { noRefusedCalls } from "../types.js"
 import { StateTable } from "../../../checker/internal/tables/StateTable.js"
 import type { Claim } from "../Application.js"
 import { type Cells, taskIn } from "../rules/cells.js"
 import { obstacleOf } from "../rules/rules.js"
 import { waitsOf } from "../rules/tasks.js"
 import { placeOf } from "../tasks/perform.js"
+import { noRefusedCalls } from "../types.js"
 import { isVisible, truthOf, viewOf } from "../view.js"
 import { asymmetry, type Symmetry } from "./Symmetry.js"
 import type { World, Worlds } from "./Worlds.js"

@@ -231,7 +231,13 @@ export type End =
   | StepEnd
   | { readonly _tag: "Succeeded"; readonly result: Packed | undefined }
   /** `maxAttempts` is what the Schedule of a job allows for this error. */
-  | { readonly _tag: "Failed"; readonly detail: string; readonly maxAttempts: number; readonly isCrash?: boolean; readonly misuse?: string | undefined }
+  | {
+    readonly _tag: "Failed"
+    readonly detail: string
+    readonly maxAttempts: number
+    readonly isCrash?: boolean
+    readonly misuse?: string | undefined
+  }
 
 /** What a task does after the last entry of its tape. */
 export interface Run {
