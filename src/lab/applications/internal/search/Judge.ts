@@ -5,6 +5,7 @@ import { type Cells, taskIn } from "../rules/cells.js"
 import { obstacleOf } from "../rules/rules.js"
 import { waitsOf } from "../rules/tasks.js"
 import { placeOf } from "../tasks/perform.js"
+import { noRefusedCalls } from "../types.js"
 import { isVisible, truthOf, viewOf } from "../view.js"
 import { asymmetry, type Symmetry } from "./Symmetry.js"
 import type { World, Worlds } from "./Worlds.js"
@@ -99,6 +100,7 @@ export class Judge {
       const reason = kind === "lock" ? `${name} stays locked by a transaction` : task && obstacleOf(runner, task)
       if (reason !== undefined) found.push({ name: "no deadlocks", reason })
     }
-    return found
+    const refusal = found.find(({ name }) => name === noRefusedCalls)
+    return refusal === undefined ? found : [refusal]
   }
 }

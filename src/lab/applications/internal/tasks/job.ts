@@ -87,6 +87,10 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
   const attempted = { epoch, actorKey: actorKey(actor.type, actor.id), row, options, failures: undefined }
   const timeout = clampedMillis(options?.timeout ?? settings.jobTimeout)
   const option = options?.timeout === undefined ? "jobTimeout" : "timeout"
+  const origin = new Origin(epoch, attempted.actorKey, () => ({ name: "" }), undefined, {
+    work: () => ({ partition: 0 }),
+    gate: (callee, deadline) => earlierSteps(epoch, { from: attempted.actorKey, callee, deadline, needsNoCommit: true })
+  })
   let hasEnded = false
   const fail = (cause: Cause.Cause<unknown>): void => {
     const detail = textOf(cause)
@@ -96,7 +100,8 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
       Effect.map(
         givenUp === undefined ? maxAttemptsOf(attempted, cause, limits, history) : Effect.succeed(0),
         (maxAttempts) => {
-          sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash: ![...defectsOf(cause)].every(isPassedOn) }
+          const isCrash = ![...defectsOf(cause)].every(isPassedOn)
+          sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash, misuse: origin.misuse?.message }
         }
       )
     )
@@ -109,10 +114,6 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
     if (sandbox.pauses !== sandbox.interruptAt) expire()
     if (hasEnded) sandbox.pauses++
   }
-  const origin = new Origin(epoch, attempted.actorKey, () => ({ name: "" }), undefined, {
-    work: () => ({ partition: 0 }),
-    gate: (callee, deadline) => earlierSteps(epoch, { from: attempted.actorKey, callee, deadline, needsNoCommit: true })
-  })
   sandbox.interrupt = () => {
     hasEnded = true
     interrupt(fiber!)
