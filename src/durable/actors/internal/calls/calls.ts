@@ -284,6 +284,7 @@ export const call = (
       })
     }
     if (origin === undefined) return send({})
+    origin.outsideRead ??= `calls an actor of ${type.name}`
     const former = origin.formerKey(target, tag)
     if (isUnmarked) {
       const read = Effect.suspend(() => send({}))

@@ -98,8 +98,7 @@ export class Events implements Feature {
 
   /** No step of an actor tells of a change outside of it, so a view that has looked there is polled. */
   private afterView({ actor: { key, type }, input, origin, readsTime, waits }: Draft): void {
-    const callee = origin?.keys[0]?.callee
-    const reason = origin?.outsideRead ?? (callee && `calls an actor of ${callee.type.name}`) ??
+    const reason = origin?.outsideRead ??
       (readsTime ? "reads the time" : waits?.hasWaited === true ? "waits for more than its collections" : undefined)
     if (reason === undefined || this.subscribers.get(key)?.refreshLater() !== true) return
     const view = `${input.message!.tag} of ${type.name}`

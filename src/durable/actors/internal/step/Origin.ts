@@ -132,7 +132,7 @@ export class Origin {
   longestTimeout = 0
   /** The number of its calls that have had an effect, or may have had one. */
   changes = 0
-  /** Its first read of other actors that is no call, as a clause such as `reads the index customer of Order`. */
+  /** Its first read of other actors, as a clause such as `reads the index customer of Order`. */
   outsideRead: string | undefined = undefined
   /** True if a call has had a key of the application. */
   hasOwnKeys = false
