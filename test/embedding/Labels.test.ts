@@ -32,7 +32,9 @@ it.live("the log lines of handlers and jobs name their actor, beside the annotat
 it.live("the annotations of a step reach its fibers, and neither its callee nor its caller", () => {
   const { lines, logging } = recorder()
   const Stock = durable(() => Effect.log("callee"), "Stock")
-  const Cart = durable(() => Effect.all([ask(Stock, "pens", new Step()), Effect.log("fiber")], { concurrency: 2 }))
+  const Cart = durable(() =>
+    Effect.all([ask(Stock, "pens", new Step(), { once: "stock" }), Effect.log("fiber")], { concurrency: 2 })
+  )
   return Effect.gen(function*() {
     yield* ask(Cart, "ann", new Step())
     yield* Effect.log("caller")

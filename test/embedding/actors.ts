@@ -47,7 +47,8 @@ export const durable = (work: (place: string, self?) => Effect.Effect<unknown, u
   }), { Job: () => Effect.as(work("job"), new Done()) })
 }
 
-export const ask = (type, id: string, message) => Effect.flatMap(DurableActor.ref(type, id), DurableActor.ask(message))
+export const ask = (type, id: string, message, options?) =>
+  Effect.flatMap(DurableActor.ref(type, id), (ref) => DurableActor.ask(ref, message, options))
 
 export const hosting = (types, options = {}) =>
   Layer.provide(

@@ -11,7 +11,8 @@ story("a partition keeps its newest 2,048 fences, also through a crash", functio
   const send = (order) =>
     Effect.flatMap(
       DurableActors.DurableActors,
-      (node) => outcomeOf(call(targetOf(node, Pad, "x"), request("pass"), "ask", {}, originOfOrdered(order)))
+      (node) =>
+        outcomeOf(call(targetOf(node, Pad, "x"), request("pass"), "ask", {}, { outsideOrigin: originOfOrdered(order) }))
     )
   yield* a.run(send("oldest.5.fence"))
   yield* a.run(Effect.forEach(range(2_048), (i) => send(`c${i}.5.fence`), { concurrency: 256 }))
