@@ -86,7 +86,8 @@ export const runPages = async (application, manual) => {
   const lastLine = async (name) =>
     lastPrinted(await run(process.execPath, [join(application, name)], data, { SYNOD_DATA: `data-${name}` }))
 
-  assert.equal(await lastLine("actor.ts"), "2")
+  const [, promised] = /\/\/ (\d+)\s*$/.exec(readFileSync(join(application, "actor.ts"), "utf8"))
+  assert.equal(await lastLine("actor.ts"), promised)
   assert.equal(await lastLine("calls.ts"), "[ 4, 4, 'sold out' ]")
   assert.equal(await lastLine("events.ts"), "1 hello")
   let bank = 0
