@@ -747,16 +747,32 @@ export const bugs = [
   {
     name: "activities-share-their-keys",
     file: "src/durable/workflows/internal/run/calls.ts",
-    at: "() => ({ name: «`${actorKey}/${incarnation}/${name}`» })",
-    bug: "`${actorKey}/${incarnation}`",
+    at: "({ name: `${actorKey}/${incarnation}/${«name»}/",
+    bug: "\"\"",
     feature: "workflows"
   },
   {
     name: "each-run-has-new-keys",
     file: "src/durable/workflows/internal/run/calls.ts",
-    at: "const { history, setup: { incarnation, origin: { actorKey, epoch, job }, place } } = «run»",
+    at: "const { history, setup: { incarnation, link, origin: { actorKey, epoch, job }, place } } = «run»",
     bug: "{ ...run, setup: { ...run.setup, incarnation: String(run.setup.link.run) } }",
     feature: "workflows"
+  },
+  {
+    name: "once-has-a-key-for-each-attempt",
+    file: "src/durable/actors/internal/calls/fromWork.ts",
+    at: "text = name && `${«origin.workName»}",
+    bug: "origin.workName + (origin.plantedAttempt ??= origin.epoch.env.unique())",
+    scenario: "mistakes",
+    law: "once has one effect and one answer"
+  },
+  {
+    name: "each-attempt-has-one-key",
+    file: "src/durable/actors/internal/calls/fromWork.ts",
+    at: "key === undefined ? «job?.uniqueName?.()» :",
+    bug: "\"each\"",
+    scenario: "mistakes",
+    law: "eachAttempt has one effect for each answered call"
   },
   {
     name: "abandoned-run-compensates",
@@ -881,7 +897,7 @@ export const bugs = [
   {
     name: "retry-takes-no-token",
     file: "src/durable/workflows/internal/rate-limits/store.ts",
-    at: "messageOf(«scene?.within?.key ?? \"\"»)",
+    at: "messageOf(`${«scene?.within?.key ?? \"\"»}",
     bug: "\"\"",
     feature: "workflows"
   },

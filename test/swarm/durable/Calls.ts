@@ -4,9 +4,10 @@ import * as Fiber from "effect/Fiber"
 import * as DurableActor from "../../../src/durable/actors/DurableActor.js"
 import type { DurableActors } from "../../../src/durable/actors/DurableActors.js"
 import { currentProcess } from "../../../src/lab/testing/internal/Process.js"
-import { Clients, type Failure, send } from "./joints/Clients.js"
+import { Clients, type Failure, onceFor, send } from "./joints/Clients.js"
 import { describe, type Plan, type Step, type Way } from "./joints/Plan.js"
 import type { Perform, Release } from "./joints/Specimen.js"
+import { stampOf } from "./Setting.js"
 
 export const rareEvents = [
   "Unreachable",
@@ -49,8 +50,8 @@ export class Calls extends Clients {
   /** Returns the error, or `undefined` after an answer. */
   make(plan: Plan, way: Way = "ask", key?: string): Effect.Effect<string | undefined, never, DurableActors> {
     return this.withRef(plan, (ref, message) => {
-      const call = this.begin(plan, plan.way === "nested" ? `automatic ${plan.id}` : key)
-      return Effect.match(send(ref, message, way, { key, timeout: call.timeout }), {
+      const call = this.begin(plan, plan.way === "nested" ? `once ${plan.id}` : key)
+      return Effect.match(send(ref, message, way, { key, ...onceFor(plan), timeout: call.timeout }), {
         onSuccess: (answer) => {
           if (answer) this.accept(plan, answer, "success")
           return void this.end(call, "taken", way)
@@ -84,10 +85,11 @@ export class Calls extends Clients {
       }))
   }
 
-  private withRef<A>({ actor, id }: Plan, use: (ref: DurableActor.Ref<Perform>, message: Perform) => Effect.Effect<A>) {
+  private withRef<A>({ actor, id, way }: Plan, use: (ref: DurableActor.Ref<Perform>, message: Perform) => Effect.Effect<A>) {
     return Effect.suspend(() => {
       const { messageOf, type } = this.fleet.running.get(ownProcess().name)!
-      return Effect.flatMap(DurableActor.ref(type, actor), (ref) => use(ref, messageOf(id, 0)))
+      const stamp = way === "nested" ? stampOf(this.stage) : undefined
+      return Effect.flatMap(DurableActor.ref(type, actor), (ref) => use(ref, messageOf(id, 0, stamp)))
     })
   }
 

@@ -24,7 +24,7 @@ export class Jobs extends Joints.Jobs {
     return [...this.running].find(([{ state }, count]) => state !== "ended" && count > 0)?.[0].name
   }
 
-  /** Whether a job makes this call. Its automatic key then lasts for at least a day. */
+  /** Whether a job makes this call. The key of its `once` then lasts for at least a day. */
   makes(call: Plan): boolean {
     return call.way === "nested" && [...this.byResult.values()].some(({ calls }) => calls.includes(call))
   }

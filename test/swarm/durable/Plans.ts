@@ -86,7 +86,7 @@ export class Plans {
     return plan
   }
 
-  /** Returns a plan that uses an automatic key, and cancels all drawn reminders. */
+  /** Returns a plan that asks with `once`, and cancels all drawn reminders. */
   cancelling(actor: string): Plan {
     const plan = this.plain(actor, "ask")
     plan.actions.unshift(this.ask(this.plain(bystanders[0]!, "nested", plan)))

@@ -138,3 +138,6 @@ const drawOptions = (draws: Draws, tempo: number, abuse: Abuse | Incident | unde
     tracing: allows("tracing") && draws.chance(0.3)
   } satisfies Options
 }
+
+/** Returns the time and a random id, so that no two attempts send the same message. */
+export const stampOf = ({ draws, now }: Stage): string => `${Math.floor(now())}-${draws.between(0, 1e9).toString(36)}`

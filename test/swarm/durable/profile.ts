@@ -347,9 +347,9 @@ class Trial {
           replay && excess(stage, store, this.cells, replay, allowance, this.faults.hasMisled, this.site?.keys)
         )
       )
-      const automatic = () =>
+      const added = () =>
         store.epochs.join() === epochs ? store.keysOf("keys").find((key) => !earlier.has(key)) : undefined
-      if (stage.setting.isPatient) yield* stage.eventually("automatic keys go", Effect.sync(automatic))
+      if (stage.setting.isPatient) yield* stage.eventually("the keys of once go with their work", Effect.sync(added))
       for (const node of this.cluster.names) {
         const left = this.cluster.at(node, leftovers(stage, allowance))
         yield* stage.eventually("a node forgets its work", Effect.map(left, Option.getOrUndefined))

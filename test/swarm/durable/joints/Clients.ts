@@ -7,7 +7,7 @@ import * as Option from "effect/Option"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
 import type { DurableActors } from "../../../../src/durable/actors/DurableActors.js"
 import { together } from "../../workloads/callers.js"
-import type { Stage } from "../Setting.js"
+import { type Stage, stampOf } from "../Setting.js"
 import type { Fleet } from "./Fleet.js"
 import type { History } from "./History.js"
 import { describe, type Plan, type Step, type Way } from "./Plan.js"
@@ -26,13 +26,16 @@ export const send = (
   ref: DurableActor.Ref<Perform>,
   message: Perform,
   way: Way,
-  options: { readonly key?: string | undefined; readonly timeout: number | undefined }
+  options: DurableActor.CallOptions
 ): Effect.Effect<Answer | void, Declined | Failure> =>
   way === "ask"
     ? DurableActor.ask(ref, message, options)
     : way === "tell"
     ? DurableActor.tell(ref, message, options)
     : DurableActor.execute(ref, message, options)
+
+/** The options of a call from a handler or a job. */
+export const onceFor = ({ id, way }: Plan) => way === "nested" ? { once: `plan ${id}` } : {}
 
 export class Clients {
   private readonly outboxRefusals = new Map<Plan, number>()
@@ -63,14 +66,14 @@ export class Clients {
     }))
   }
 
-  /** Asks from a handler or a job, which gives the call an automatic key. */
+  /** Asks from a handler or a job, with `once`. */
   nested(release: Release, plan: Plan, isOfHandler = false): Effect.Effect<void, never, DurableActors> {
     const { history, stage: { violation } } = this
     const isGivenUp = () => isOfHandler && (this.outboxRefusals.get(plan) ?? 0) >= maxOutboxRefusals
     return Effect.suspend(() => {
       const before = history.clock
       return Effect.map(this.repeat(this.attempt(release, plan, "ask", undefined), isGivenUp), (result) => {
-        if (result === "KeyReused") violation("an automatic key is accepted", describe(plan))
+        if (result === "KeyReused") violation("a later message under a name is accepted", describe(plan))
         else if (plan.repeats && result.answer !== undefined && result.answer.id <= before) {
           violation("a nested call that changed nothing runs again", `step ${result.answer.id} has answered twice`)
         }
@@ -95,7 +98,8 @@ export class Clients {
 
   private attempt(release: Release, plan: Plan, way: Way, timeout: number | undefined) {
     return Effect.flatMap(DurableActor.ref(release.type, plan.actor), (ref) => {
-      const [message, options, since] = [release.messageOf(plan.id, 0), { ...plan.key, timeout }, this.history.clock]
+      const message = release.messageOf(plan.id, 0, plan.way === "nested" ? stampOf(this.stage) : undefined)
+      const [options, since] = [{ ...plan.key, ...onceFor(plan), timeout }, this.history.clock]
       this.history.noteCall(plan)
       return Effect.match(send(ref, message, way, options), {
         onSuccess: (answer) => answer ? this.accept(plan, answer, "success") : { answer: undefined },

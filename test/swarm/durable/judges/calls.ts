@@ -54,7 +54,7 @@ function* judgeKey(
   const plans = [...new Set(calls.map(({ plan }) => plan))]
   if (hasRepeatedAncestor(replay, plans[0]!)) return
   const lifetime = Math.max(keyLifetime, jobs.makes(plans[0]!) ? day : 0)
-  // an automatic key keeps no call that has changed nothing
+  // `once` keeps no call that has changed nothing
   const failures = calls.flatMap(({ failure, outcome, plan }) =>
     outcome === "failure" && plan.way !== "nested" && failure ? failure : []
   )

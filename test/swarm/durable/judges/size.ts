@@ -45,7 +45,7 @@ export const excess = (
     const isGone = isPurged && chain.at(-1)?.plan.deletes === true
     return isGone ? 0 : Math.min(keptEvents, model.after(replay.lastOf(actor)).size)
   })
-  // an automatic key may stay as long as any other, if its caller has failed or its host was lost
+  // the key of a `once` may stay as long as any other, if its caller has failed or its host was lost
   const lasting = isLong
     ? []
     : calls.all.filter(({ plan }) => keyLifetime > 60 * tempo || hasLastingKey(jobs, plan))
@@ -53,8 +53,7 @@ export const excess = (
   const copiesOf = (plan: Plan) => jobs.makes(plan) ? Math.max(1, replay.successesOf(plan.parent!).length) : 1 // it has a parent
   const copies = new Map(lasting.flatMap(({ key, plan }) => key === undefined ? [] : [[key, copiesOf(plan)]]))
   const ofPages = keyLifetime > 60 * tempo ? keysOfPages : 0
-  // the actor also counts the calls with an automatic key, in at most one row for each
-  const keys = [...copies].reduce((sum, [key, count]) => sum + (key.startsWith("automatic") ? 2 : 1) * count, ofPages)
+  const keys = copies.values().reduce((sum, count) => sum + count, ofPages)
   const needed: Allowance = {
     actors: cells.filter(([actor, chain]) => chain.length > 0 || sentinels.includes(actor)).length + 4,
     counters: partitions * (2 * partitions + 4),

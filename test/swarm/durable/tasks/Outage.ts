@@ -3,7 +3,7 @@
  * the window of the shard, or they are few, call an actor, and fail for longer than the keys of calls live.
  *
  * - A healthy task starts within a few seconds, however many others await a retry.
- * - Each call of a task takes effect once.
+ * - Each call of a task has `once` and the time, and takes effect once.
  * - A task keeps its idempotency key and its place in its serial key, and the number of its attempt never goes back.
  * - `Hurry` ends the delays. All tasks then succeed, and leave no row.
  */
@@ -26,7 +26,7 @@ import type { Cluster } from "../Cluster.js"
 import type { Faults } from "../Faults.js"
 import type { Finding } from "../Finding.js"
 import { caller } from "../joints/setting.js"
-import { day, hour, type Stage } from "../Setting.js"
+import { day, hour, type Stage, stampOf } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
 import type { Load } from "../underFaults.js"
 import { askShard, delayedIn, judgeOfStore, leftovers } from "./shards.js"
@@ -50,7 +50,7 @@ const shard = "0"
 const windowSize = 32
 
 /** The answer is true if the journal had the entry already. */
-class Book extends Actor.Request("Book", { payload: { entry: Schema.String }, success: Schema.Boolean }) {}
+class Book extends Actor.Request("Book", { payload: { entry: Schema.String, stamp: Schema.String }, success: Schema.Boolean }) {}
 class Read extends Actor.Request("Read", { success: Schema.Array(Schema.String) }) {}
 
 const Journal = DurableActor.make("Journal", {
@@ -214,7 +214,8 @@ export class Outage implements Load {
 
   private book(entry: string) {
     if (!this.isForDays) return Effect.void
-    return Effect.map(Effect.flatMap(journal, DurableActor.ask(new Book({ entry }))), (isRepeated) => {
+    const ask = DurableActor.ask(new Book({ entry, stamp: stampOf(this.stage) }), { once: entry })
+    return Effect.map(Effect.flatMap(journal, ask), (isRepeated) => {
       if (isRepeated) this.stage.violation(once, `"${entry}" is booked twice`)
     })
   }

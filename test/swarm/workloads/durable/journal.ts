@@ -51,7 +51,7 @@ export const journalOf = (run: Run, release: number, jobKeys: Map<string, string
       if (effect === "reminder") self.remind(name, { after: millis }, echo(name))
       if (effect === "job") self.run(new Work({ name, millis }))
       if (effect !== "ask") return result
-      const asked = Effect.flatMap(DurableActor.ref(Journal, to), DurableActor.ask(echo(name)))
+      const asked = Effect.flatMap(DurableActor.ref(Journal, to), DurableActor.ask(echo(name), { once: "echo" }))
       return Effect.as(Effect.andThen(Effect.catch(asked, Effect.die), Effect.sleep(millis / 4)), result)
     }
   }), {

@@ -1,5 +1,5 @@
 /**
- * The keys of calls, and the automatic keys of calls from handlers. An answer names its step, so the replay finds a
+ * The keys of calls, and the calls of handlers with `once`. An answer names its step, so the replay finds a
  * repetition that was executed again, also if that call changes nothing.
  */
 import * as Effect from "effect/Effect"

@@ -13,6 +13,7 @@ import * as DurableActor from "../../../../../src/durable/actors/DurableActor.js
 import type { DurableActors } from "../../../../../src/durable/actors/DurableActors.js"
 import { together } from "../../../workloads/callers.js"
 import type { Finding } from "../../Finding.js"
+import { stampOf } from "../../Setting.js"
 import type { Failure } from "../Clients.js"
 import type { Feature, Part, Run } from "../Feature.js"
 import { Model } from "../Model.js"
@@ -54,8 +55,8 @@ const textOf = ({ parts, source }: Transaction): string => `the ${source} transa
 /** Whether the replay finds the committed step of a part without an answer. */
 const leavesTrace = ({ actions, stamps }: Plan): boolean => stamps || actions.some(({ changes }) => changes === "send")
 
-const partsAt = ({ messageOf, type }: Release, { parts }: Transaction, cause: number) =>
-  parts.map(({ actor, id }) => DurableActor.part(type, actor, messageOf(id, cause)))
+const partsAt = ({ messageOf, type }: Release, { parts }: Transaction, cause: number, stamp?: string) =>
+  parts.map(({ actor, id }) => DurableActor.part(type, actor, messageOf(id, cause, stamp)))
 
 class Transactions implements Part {
   /** For each transaction of a handler, the step that has started it. */
@@ -115,7 +116,8 @@ class Transactions implements Part {
       parts.forEach((part, i) => clients.accept(part, answers[i]!, "success"))
       return "committed"
     }
-    const call = DurableActor.transaction(partsAt(release, transaction, cause), { ...key, timeout })
+    const [once, stamp] = source === "job" ? ["transaction", stampOf(this.run.stage)] : []
+    const call = DurableActor.transaction(partsAt(release, transaction, cause, stamp), { ...key, once, timeout })
     return Effect.match(call, { onFailure, onSuccess })
   }
 

@@ -14,8 +14,10 @@ import * as ActorWorkflows from "../../../../../src/durable/workflows/ActorWorkf
 import type { WorkflowEngine, WorkflowInstance } from "../../../../../src/durable/workflows/internal/effectWorkflows.js"
 import type { Services as Queues } from "../../../../../src/durable/workflows/internal/queues/services.js"
 import type { Services as RateLimits } from "../../../../../src/durable/workflows/internal/rate-limits/services.js"
+import { stampOf } from "../../Setting.js"
 import type { Failure } from "../Clients.js"
 import type { Run } from "../Feature.js"
+import type { Plan } from "../Plan.js"
 import type { Answer, Declined } from "../Specimen.js"
 import type { Journal, Note, Pass } from "./Journal.js"
 import { both, type Call, caught, failed, type Part, type Program, type Work } from "./Program.js"
@@ -146,7 +148,7 @@ export class Body {
       const attempt = yield* Activity.CurrentAttempt
       const execute = Effect.gen({ self: this }, function*() {
         const result = `${name}#${yield* this.note("starts", attemptOf(name, attempt))}`
-        for (const [i, call] of calls.entries()) yield* this.call(callOf(name, i), call)
+        for (const [i, call] of calls.entries()) yield* this.call(callOf(name, i), i, call)
         if (millis > 0) yield* Effect.sleep(millis)
         if (attempt <= failures) return yield* Effect.fail(result)
         this.journal.results.add(result)
@@ -158,15 +160,20 @@ export class Body {
   }
 
   /** The engine repeats a call through each outage. Only a transaction with a part that was too slow is left to the activity. */
-  private call(subject: string, { plans }: Call): Effect.Effect<unknown, never, DurableActors> {
+  private call(subject: string, index: number, { plans }: Call): Effect.Effect<unknown, never, DurableActors> {
     const { pass: { release: { messageOf, type } }, run: { clients, design, history, stage: { violation } } } = this
     const [plan, second] = plans
-    const attempt: Effect.Effect<ReadonlyArray<Answer>, Declined | Failure, DurableActors> = second === undefined
-      ? Effect.flatMap(
-        DurableActor.ref(type, plan!.actor),
-        (ref) => Effect.all([DurableActor.ask(ref, messageOf(plan!.id, 0))])
-      )
-      : DurableActor.transaction(plans.map(({ actor, id }) => DurableActor.part(type, actor, messageOf(id, 0))))
+    // all activities use the same names, and each call has another message
+    const options = { once: `call ${index}` }
+    const stamped = ({ id }: Plan) => messageOf(id, 0, stampOf(this.run.stage))
+    const attempt = Effect.suspend((): Effect.Effect<ReadonlyArray<Answer>, Declined | Failure, DurableActors> =>
+      second === undefined
+        ? Effect.flatMap(
+          DurableActor.ref(type, plan!.actor),
+          (ref) => Effect.all([DurableActor.ask(ref, stamped(plan!), options)])
+        )
+        : DurableActor.transaction(plans.map((one) => DurableActor.part(type, one.actor, stamped(one))), options)
+    )
     return Effect.gen({ self: this }, function*() {
       yield* this.note("calls", subject)
       for (const one of plans) history.noteCall(one)
