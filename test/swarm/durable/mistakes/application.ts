@@ -1,23 +1,25 @@
-/** A bank that is written in the obvious way, without the keys, names and annotations of a careful reader of the manual. */
+/** A bank that is written in the obvious way, with only the options that Synod demands. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Activity from "effect/workflow/Activity"
 import * as Workflow from "effect/workflow/Workflow"
 import * as Actor from "../../../../src/actor/Actor.js"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
 import * as DurableActors from "../../../../src/durable/actors/DurableActors.js"
-import * as Task from "../../../../src/durable/tasks/Task.js"
+import * as ActorQueues from "../../../../src/durable/workflows/ActorQueues.js"
 import * as ActorWorkflows from "../../../../src/durable/workflows/ActorWorkflows.js"
+import { declarations, type Retries } from "./Retries.js"
 
 /** What the application sees outside of Synod. Each order has a ledger with its id. */
 export interface World {
-  /** Never returns the same time twice. */
-  readonly timestamp: () => number
+  /** Returns the time and a random id. */
+  readonly stamp: () => string
   /** Takes a while, and fails while the order has failures left. */
   readonly provider: (order: string) => Effect.Effect<void, string>
   readonly delay: Effect.Effect<void>
+  /** That of the items of queues. */
+  readonly lease: number
   /** Pays at an outside bank, which ignores a key that it knows. */
   readonly pay: (order: string, key: string, entry: string) => void
   /** Throws while the ledger cannot take this entry. */
@@ -25,7 +27,7 @@ export interface World {
 }
 
 export class Book extends Actor.Request("Book", {
-  payload: { entry: Schema.String, at: Schema.Number },
+  payload: { entry: Schema.String, stamp: Schema.String },
   success: Schema.Int
 }) {}
 class Post extends Actor.Message("Post", { entry: Schema.String }) {}
@@ -42,14 +44,6 @@ export const Sender = DurableActor.make("Sender", { messages: [Send], state: Sch
 
 const id = Schema.String
 const idempotencyKey = (order: { readonly id: string }) => order.id
-
-export const Refund = Task.make("Refund", {
-  payload: { id },
-  retry: Schedule.max([Schedule.spaced(200), Schedule.recurs(5)]),
-  retention: "365 days"
-})
-
-export const Credit = Workflow.make("Credit", { payload: { id }, idempotencyKey, error: Schema.String })
 
 export const Payroll = Workflow.make("Payroll", {
   payload: { id, people: Schema.Array(Schema.String), concurrency: Schema.Int },
@@ -70,13 +64,10 @@ const Booking = Workflow.make("Booking", {
 
 export const Charge = Workflow.make("Charge", { payload: { id, entry: Schema.String }, idempotencyKey })
 
-const book = (order: string, entry: string, at = 0) =>
-  Effect.orDie(Effect.flatMap(DurableActor.ref(Ledger, order), DurableActor.execute(new Book({ entry, at }))))
-
 export const callerOf = (options: DurableActors.Options) =>
-  DurableActors.layerCaller([Ledger, Sender, Refund, ActorWorkflows.engine()], options)
+  DurableActors.layerCaller([Ledger, Sender, ...declarations, ActorWorkflows.engine(), ActorQueues.store()], options)
 
-export const hostOf = (options: DurableActors.Options, world: World) => {
+export const hostOf = (options: DurableActors.Options, world: World, retries: Retries) => {
   const ledger = Ledger.on((self) => ({
     Book: (entries, { entry }) => Actor.reply(entries.length, [...entries, entry]),
     Post: (entries, { entry }) => {
@@ -92,15 +83,11 @@ export const hostOf = (options: DurableActors.Options, world: World) => {
     }
   }))
 
-  /** The provider may fail after the credit. Either its message has the time, or an `Effect.retry` repeats it. */
-  const credit = (order: string) =>
-    /[05]$/.test(order)
-      ? Effect.retry(Effect.andThen(book(order, "credit"), world.provider(order)), { times: 2 })
-      : Effect.andThen(Effect.suspend(() => book(order, "credit", world.timestamp())), world.provider(order))
-
-  const ofCredit = Credit.toLayer((order) =>
-    Activity.retry(Activity.make({ name: "credit", error: Schema.String, execute: credit(order.id) }), { times: 5 })
-  )
+  const book = (order: string, entry: string) =>
+    Effect.orDie(Effect.flatMap(
+      DurableActor.ref(Ledger, order),
+      (ref) => DurableActor.execute(ref, new Book({ entry, stamp: world.stamp() }), { once: "book" })
+    ))
 
   /** All payments have one name, and a plain `Effect.retry` repeats them. */
   const ofPayroll = Payroll.toLayer(({ concurrency, id: order, people }) =>
@@ -144,9 +131,10 @@ export const hostOf = (options: DurableActors.Options, world: World) => {
     )
   )
 
-  const types = [ledger, sender, Refund.on((order) => credit(order.id)), ActorWorkflows.engine()]
+  const { layer, types: own } = retries.hostWith(world.provider)
+  const types = [ledger, sender, ...own, ActorWorkflows.engine(), ActorQueues.store({ lease: world.lease })] as const
   return Layer.provideMerge(
-    Layer.mergeAll(ofCredit, ofPayroll, ofBooking, ofTrip, ofCharge),
+    Layer.mergeAll(layer, ofPayroll, ofBooking, ofTrip, ofCharge),
     DurableActors.layer(types, options)
   )
 }

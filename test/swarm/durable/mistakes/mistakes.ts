@@ -3,7 +3,8 @@
  * The judges read its books, and allow only the right effect or a refusal that somebody can see.
  *
  * - A loop whose activities have one name pays each person once, also at a bank that goes by `Activity.idempotencyKey`.
- * - A retried task or activity whose message has the time credits once. So does one with an `Effect.retry` around its call.
+ * - In each kind of work that runs again, `once` and a key have one effect and one answer, and `eachAttempt` has one effect for each
+ *   answered call. A call without an option has none.
  * - A key that is repeated after days has no second effect, and another payload under a used key is refused.
  * - Each booking of a workflow whose other branch fails is cancelled, also if a child has made it.
  * - A defect refunds nothing.
@@ -12,10 +13,8 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
-import * as Task from "../../../../src/durable/tasks/Task.js"
 import * as ActorWorkflows from "../../../../src/durable/workflows/ActorWorkflows.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import type { Draws } from "../../Draws.js"
@@ -24,13 +23,13 @@ import type { Cluster } from "../Cluster.js"
 import type { Faults } from "../Faults.js"
 import { type Call, insist } from "../insist.js"
 import { caller } from "../joints/setting.js"
-import { day, minute, type Stage } from "../Setting.js"
+import { day, minute, type Stage, stampOf } from "../Setting.js"
 import { type Load, underFaults } from "../underFaults.js"
 import * as Bank from "./application.js"
+import { entriesOf, rareEvents as ofRetries, Retries } from "./Retries.js"
 
 const events = [
   "a loop pays everybody",
-  "a message with the time is refused",
   "a key is repeated after its answer has expired",
   "a start is repeated after its history has expired",
   "another payload is refused",
@@ -40,7 +39,7 @@ const events = [
   "a receiver fails for over a second"
 ] as const
 
-export const rareEvents = events.map((event) => `mistakes: ${event}`)
+export const rareEvents = [...events.map((event) => `mistakes: ${event}`), ...ofRetries]
 
 /** In some seeds everything is so slow that keys and executions reach their default ages. */
 const slowTempo = 20 * minute
@@ -57,7 +56,7 @@ type Judge = Effect.Effect<string | undefined>
 
 class Trial implements Load {
   private orders = 0
-  private ticks = 0
+  private readonly retries: Retries
   private readonly judges: Array<readonly [law: string, judge: Judge]> = []
   private readonly failuresLeft = new Map<string, number>()
   private readonly outages = new Map<string, { readonly entry: string; readonly millis: number; since?: number }>()
@@ -65,13 +64,14 @@ class Trial implements Load {
   private readonly payments = new Map<string, Map<string, string>>()
 
   constructor(private readonly stage: Stage, private readonly cluster: Cluster, private readonly faults: Faults) {
-    cluster.expectedDefect = /Refused|OutcomeUnknown/ // the task dies of each error of its call
+    this.retries = new Retries(stage)
+    cluster.expectedDefect = /Enter for Book "\S+" makes a change/ // careless work
   }
 
   layerOf(process: Process) {
     const { handoverTimeout, lostAfter, timeout } = this.stage.setting.options
     const options = { handoverTimeout: Math.min(handoverTimeout, minute), lostAfter, timeout }
-    return process.name === caller ? Bank.callerOf(options) : Bank.hostOf(options, this.worldAt(process.name))
+    return process.name === caller ? Bank.callerOf(options) : Bank.hostOf(options, this.worldAt(process.name), this.retries)
   }
 
   private worldAt(host: string): Bank.World {
@@ -82,7 +82,8 @@ class Trial implements Load {
     })
     return {
       delay,
-      timestamp: () => ++this.ticks,
+      lease: 3 * this.stage.setting.options.lostAfter,
+      stamp: () => stampOf(this.stage),
       provider: (order) =>
         Effect.flatMap(delay, () => {
           const left = failuresLeft.get(order) ?? 0
@@ -109,7 +110,7 @@ class Trial implements Load {
     const { draws, setting: { tempo } } = this.stage
     const orders = tempo === slowTempo
       ? [this.oldKey, this.oldStart]
-      : [this.payroll, this.refund, this.credit, this.trip, this.charge, this.sends]
+      : [this.payroll, this.retried, this.retried, this.retried, this.trip, this.charge, this.sends]
     const next = () => {
       const id = `order-${this.orders++}`
       this.failuresLeft.set(id, tempo === slowTempo ? 0 : draws.pick([0, 1, 1, 2]))
@@ -147,28 +148,10 @@ class Trial implements Load {
     return this.insist(Bank.Payroll.execute({ id, people, concurrency }, { discard: true }))
   }
 
-  /** A key does not remember a task that has succeeded, so only one call adds it, even if its caller is killed. */
-  private readonly refund = (id: string) =>
-    Effect.map(this.cluster.at(caller, Effect.option(Task.add(Bank.Refund, { id }, { key: id }))), (added) => {
-      const described = this.insist(Task.describe(Bank.Refund, { key: id }))
-      this.judge("a retried task credits once", id, described, ({ _tag }, entries, expect) => {
-        if (_tag === "Unknown" && Option.isNone(Option.flatten(added))) return expect(entries, [])
-        if (_tag !== "Succeeded" && _tag !== "Failed") return `is ${_tag}`
-        // it may be given up before a call has arrived
-        if (_tag === "Failed" && entries.length === 0) return undefined
-        if (_tag === "Failed") this.count("a message with the time is refused")
-        return expect(entries, ["credit"])
-      })
-    })
-
-  private readonly credit = (id: string) => {
-    this.judge("a retried activity credits once", id, this.describe(Bank.Credit, id), (execution, entries, expect) => {
-      const isRefused = execution.status === "blocked" && JSON.stringify(execution).includes("an earlier attempt")
-      if (execution.status !== "succeeded" && !isRefused) return `is ${execution.status}`
-      if (isRefused) this.count("a message with the time is refused")
-      return expect(entries, ["credit"])
-    })
-    return this.insist(Bank.Credit.execute({ id }, { discard: true }))
+  private readonly retried = (id: string) => {
+    const judge = Effect.suspend(() => Effect.map(this.insist(entriesOf(id)), this.retries.judgeOf(id)))
+    this.judges.push(["work that runs again ends", Effect.map(judge, (missing) => missing && `${id} ${missing}`)])
+    return this.insist(this.retries.begin(id))
   }
 
   private readonly trip = (id: string) => {
@@ -225,7 +208,7 @@ class Trial implements Load {
   }
 
   private readonly oldKey = (id: string) => {
-    const message = new Bank.Book({ entry: "payment", at: 0 })
+    const message = new Bank.Book({ entry: "payment", stamp: "" })
     const ask = Effect.flatMap(DurableActor.ref(Bank.Ledger, id), DurableActor.ask(message, { key: id }))
     const repeat = Effect.map(this.insist(Effect.result(ask)), (answer) => {
       if (answer._tag === "Success" && answer.success !== 0) this.stage.violation("a key has one answer", id)
