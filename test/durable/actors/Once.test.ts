@@ -1,10 +1,11 @@
 /** What the options `once`, `eachAttempt` and `idempotencyKey` do, and what a handler adds. `Once.slow.test.ts` has the faults. */
-import { Clock, Effect, Schema } from "effect"
+import { Clock, Effect, Schedule, Schema } from "effect"
 import { Workflow } from "effect/workflow"
-import { Task } from "synod"
+import { DurableActor, DurableActors, Task } from "synod"
+import * as ActorWorkflows from "synod/durable/ActorWorkflows"
 import { expect } from "vitest"
 import { probe } from "../tasks/world.js"
-import { body, finish, signal, start, story, wait } from "../workflows/office.js"
+import { body, finish, Job, signal, start, story, wait } from "../workflows/office.js"
 import { queueOf, queues } from "./places.js"
 import { call, notes, outcomeOf, post, puppet, range } from "./stage.js"
 
@@ -40,6 +41,20 @@ story("each compensation has names of its own", function*({ host, step }) {
   const a = yield* host("a", layer, { actors: [Book] })
   expect(yield* a.run(finish())).toBe("failed: declined")
   expect(yield* a.run(notes(Book, "x"))).toHaveLength(3)
+})
+
+story("a compensation that retries its call forever ends with its run", function*({ host, step }) {
+  let tries = 0
+  const refund = Effect.suspend(() => (tries++, post(Book, "x", "note refund", { once: "refund" })))
+  const layer = body(function*() {
+    yield* Workflow.withCompensation(step("pay"), () => Effect.orDie(Effect.retry(refund, Schedule.spaced(200))))
+    return yield* Effect.fail("declined")
+  })
+  const a = yield* host("a", layer, { actors: [Book] })
+  yield* a.run(Effect.flatMap(DurableActor.ref(Book, "x"), DurableActors.pause))
+  yield* a.run(Effect.andThen(start(), Effect.sleep(1_000)))
+  yield* a.run(Effect.andThen(ActorWorkflows.terminate(Job, "a"), Effect.sleep(10_000)))
+  expect(tries).toBe(2)
 })
 
 story("a webhook that is delivered twice ships once, also after its task has ended", function*({ host }) {

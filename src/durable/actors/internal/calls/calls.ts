@@ -216,7 +216,7 @@ export const call = (
     const timeout = options.timeout === undefined ? settings.timeout : clampedMillis(options.timeout)
     const context = fiber.context
     const current = Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
-    if (current?.isCutOff === true) return Effect.fail(cutOff())
+    if (current?.isCutOff === true) return current.job?.whenCutOff?.() ?? Effect.fail(cutOff())
     const work = current?.isEnded === false ? current : undefined
     if (work?.isInTransaction === true) {
       throw new Error(

@@ -116,6 +116,8 @@ export interface RunningJob {
   uniqueName?(): string
   /** Ends the attempt at a refused call. By default that call dies. */
   hold?(misuse: Misuse): Effect.Effect<never>
+  /** Ends a call after the attempt was cut off. By default that call is refused. */
+  whenCutOff?(): Effect.Effect<never> | undefined
 }
 
 /** The name of a step or a stop begins with that of its actor. */

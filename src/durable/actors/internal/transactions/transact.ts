@@ -164,7 +164,7 @@ export const transact = (node: Node, given: ReadonlyArray<unknown>, options: Cal
     const { env, env: { settings, tasks } } = node
     checkOptions(options, "ask")
     const current = Option.getOrUndefined(Context.getOption(fiber.context, CurrentOrigin))
-    if (current?.isCutOff === true) return Effect.fail(cutOff())
+    if (current?.isCutOff === true) return current.job?.whenCutOff?.() ?? Effect.fail(cutOff())
     const origin = current?.isEnded === false ? current : undefined
     if (origin?.isOfStep === true) throw new Error(inHandler)
     const span = settings.tracing ? Spans.realSpan(fiber.cache.span) : undefined

@@ -58,6 +58,8 @@ const originOf = (run: Run, caller: Caller, halt: Halt, check?: () => void): Ori
     gate: (callee, deadline) => job!.gate(callee, deadline),
     uniqueName: () => `${link.run}/${caller.attempt}/${serial++}/${epoch.env.tasks.mode.ofHost(epoch.env)?.unique()}`,
     hold: ({ message }) => halt({ _tag: "Block", cause: `a call of the activity ${name} is refused: ${message}` }),
+    // the end of the run waits for a compensation, which cannot be interrupted and might retry a refusal forever
+    whenCutOff: () => name === compensations && run.phase._tag === "Abandoned" ? Effect.interrupt : undefined,
     around: (call, types, options) => {
       check?.()
       if (!isKept && run.origins.length < maxOrigins) run.origins.push(origin)
