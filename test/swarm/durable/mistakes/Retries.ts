@@ -97,7 +97,7 @@ export class Retries {
     const place = draws.pick(places)
     // a failure ends a compensation and an item, so only the loss of their host makes Synod repeat them
     const retriesItself = place === "a compensation" || place === "a worker" || draws.chance(0.3)
-    const isCareless = draws.chance(0.12)
+    const isCareless = draws.chance(0.25)
     this.orders.set(id, { place, retriesItself, isCareless, hasTried: false, calls: [], isDone: false })
     tell(`${id} runs in ${place}${retriesItself ? ", under Effect.retry" : ""}${isCareless ? ", carelessly" : ""}`)
     if (place === "a task") return Task.add(Errand, { id }, { idempotencyKey: id })
