@@ -82,7 +82,9 @@ story("what a handler adds, starts, signals and offers commits with its step", f
   const ship = Ship.on(({ id }) => Effect.sync(() => log.push(`ship ${id}`)))
   const a = yield* host("a", layer, { actors: [Order, ship, queues] })
   yield* a.run(Effect.forEach(["expired", "valid"], (id) => outcomeOf(call(Order, id, `checkout ${id}`))))
-  yield* a.run(Effect.flatMap(queueOf("labels"), (queue) => queue.take((id) => Effect.sync(() => log.push(`label ${id}`)))))
+  yield* a.run(
+    Effect.flatMap(queueOf("labels"), (queue) => queue.take((id) => Effect.sync(() => log.push(`label ${id}`))))
+  )
   yield* Effect.sleep(1_000)
   expect(log.toSorted()).toEqual(["label valid", "pay valid", "ship valid"])
 })

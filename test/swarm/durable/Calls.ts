@@ -85,7 +85,10 @@ export class Calls extends Clients {
       }))
   }
 
-  private withRef<A>({ actor, id, way }: Plan, use: (ref: DurableActor.Ref<Perform>, message: Perform) => Effect.Effect<A>) {
+  private withRef<A>(
+    { actor, id, way }: Plan,
+    use: (ref: DurableActor.Ref<Perform>, message: Perform) => Effect.Effect<A>
+  ) {
     return Effect.suspend(() => {
       const { messageOf, type } = this.fleet.running.get(ownProcess().name)!
       const stamp = way === "nested" ? stampOf(this.stage) : undefined

@@ -22,9 +22,9 @@ export const places = ["a task", "a job", "a handler", "an activity", "a compens
 
 type Place = typeof places[number]
 
-export const rareEvents = places.flatMap((place) =>
-  [`mistakes: ${place} repeats its calls`, `mistakes: ${place} is refused`]
-)
+export const rareEvents = places.flatMap((
+  place
+) => [`mistakes: ${place} repeats its calls`, `mistakes: ${place} is refused`])
 
 /** `addition` is the call of the task that the work adds with `once`. */
 const options = {
@@ -60,7 +60,12 @@ const Book = DurableActor.make("Book", {
   initial: () => []
 })
 
-const Clerk = DurableActor.make("Clerk", { messages: [Begin, Handle], jobs: [Job], state: Schema.Int, initial: () => 0 })
+const Clerk = DurableActor.make("Clerk", {
+  messages: [Begin, Handle],
+  jobs: [Job],
+  state: Schema.Int,
+  initial: () => 0
+})
 
 const patiently = Schedule.spaced(200)
 
@@ -125,7 +130,9 @@ export class Retries {
             const ref = yield* DurableActor.ref(Book, id)
             const message = new Enter({ entry: "careless" })
             order.hasTried = true
-            yield* this.stage.draws.pick([true, false]) ? DurableActor.ask(ref, message) : DurableActor.tell(ref, message)
+            yield* this.stage.draws.pick([true, false])
+              ? DurableActor.ask(ref, message)
+              : DurableActor.tell(ref, message)
             this.stage.violation(unmarked, `that of ${id} has succeeded in ${order.place}`)
           }
           // no name depends on the position of its call

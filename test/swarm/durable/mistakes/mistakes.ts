@@ -71,7 +71,9 @@ class Trial implements Load {
   layerOf(process: Process) {
     const { handoverTimeout, lostAfter, timeout } = this.stage.setting.options
     const options = { handoverTimeout: Math.min(handoverTimeout, minute), lostAfter, timeout }
-    return process.name === caller ? Bank.callerOf(options) : Bank.hostOf(options, this.worldAt(process.name), this.retries)
+    return process.name === caller
+      ? Bank.callerOf(options)
+      : Bank.hostOf(options, this.worldAt(process.name), this.retries)
   }
 
   private worldAt(host: string): Bank.World {

@@ -50,7 +50,9 @@ const shard = "0"
 const windowSize = 32
 
 /** The answer is true if the journal had the entry already. */
-class Book extends Actor.Request("Book", { payload: { entry: Schema.String, stamp: Schema.String }, success: Schema.Boolean }) {}
+class Book
+  extends Actor.Request("Book", { payload: { entry: Schema.String, stamp: Schema.String }, success: Schema.Boolean })
+{}
 class Read extends Actor.Request("Read", { success: Schema.Array(Schema.String) }) {}
 
 const Journal = DurableActor.make("Journal", {

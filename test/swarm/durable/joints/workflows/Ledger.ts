@@ -14,4 +14,7 @@ export const Ledger = DurableActor.make("WorkflowLedger", { messages: [Append], 
 
 /** Returns the earlier lines. */
 export const append = (id: string, ...lines: ReadonlyArray<string>) =>
-  Effect.flatMap(DurableActor.ref(Ledger, id), (ref) => DurableActor.ask(ref, new Append({ lines }), { once: "append" }))
+  Effect.flatMap(
+    DurableActor.ref(Ledger, id),
+    (ref) => DurableActor.ask(ref, new Append({ lines }), { once: "append" })
+  )
