@@ -2,7 +2,8 @@
  * Actors that come and go: rooms with a tenant, a repeated reminder and luggage. Closing a room deletes it.
  *
  * Laws: a deleted state never returns, and none of its reminders fires. The numbers of events never repeat. A repeated
- * reminder fires again and again, and at most once for each of its times. Deletions drain a full store.
+ * reminder fires again and again, and at most once for each of its times. Its missed times share one dead letter.
+ * Deletions drain a full store.
  */
 import * as Cron from "effect/Cron"
 import * as Effect from "effect/Effect"
@@ -112,6 +113,17 @@ export class Rooms {
       if (ticks > stay.ticks) count(repeat === "Cron" ? "durable: a Cron fires" : "durable: an interval fires")
       stay.ticks = ticks
       return stay
+    })
+  }
+
+  /** Judges the dead letters that report missed times, and returns the others. */
+  withoutMissedTimes<A extends { readonly cause: string; readonly message: unknown }>(letters: ReadonlyArray<A>) {
+    const tenants = new Set<string>()
+    return letters.filter(({ cause, message }) => {
+      if (!(message instanceof Tick) || !cause.includes("missed")) return true
+      if (tenants.has(message.tenant)) this.run.violation("missed times share one dead letter", message.tenant)
+      tenants.add(message.tenant)
+      return false
     })
   }
 

@@ -233,7 +233,9 @@ const settle = (run: Run, at: At<Node>, appends: Appends, rooms: Rooms, subscrib
     if (reminders > 0) return `${reminders} reminders are left`
     // each effect is read before its step, and the lists are read twice
     const deadLetters = yield* Stream.runCollect(DurableActors.deadLetters)
-    const dead = [...deadLetters].map(({ message }) => message instanceof Append ? message.name : "")
+    const dead = rooms.withoutMissedTimes(deadLetters).map(({ message }) =>
+      message instanceof Append ? message.name : ""
+    )
     const readAll = Effect.forEach(ids, (id) => Effect.map(read(appends, id), (names) => [id, names] as const))
     const [before, lists] = [new Map(yield* readAll), new Map(yield* readAll)]
     if (ids.some((id) => before.get(id)!.length !== lists.get(id)!.length)) return "the actors still work"
