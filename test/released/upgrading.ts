@@ -102,7 +102,8 @@ export const makeCluster = async (store: Store) => {
 
   const start = (version: "old" | "new", name: Name, variables: NodeJS.ProcessEnv = {}): Node => {
     const shared = { SYNOD_PARTITIONS: "8", SYNOD_HANDOVER_TIMEOUT: "2s", SYNOD_LOST_AFTER: "5s", NO_COLOR: "1" }
-    const env = { PATH: process.env["PATH"], XDG_STATE_HOME: folder, ...shared, ...settingsOf(name), ...variables }
+    const given = { ...version === "old" && { SYNOD_CREATE: "true" }, ...shared, ...settingsOf(name), ...variables }
+    const env = { PATH: process.env["PATH"], XDG_STATE_HOME: folder, ...given }
     const node = spawnNode(version === "old" ? bundle : join(repository, "test/released/node.fixture.mjs"), env)
     onTestFinished(async ({ task }) => {
       await node.stop("SIGKILL")
