@@ -88,7 +88,8 @@ describe("queries", () => {
     initial: () => "",
     indexes: { name: (name) => trimmed(name) }
   }).on({ Rename: (_, { name }) => name })
-  const rename = (id, name) => Effect.flatMap(DurableActor.ref(User, id), DurableActor.tell(new Rename({ name })))
+  const rename = (id, name) =>
+    Effect.flatMap(DurableActor.ref(User, id), DurableActor.tell(new Rename({ name }), { eachAttempt: true }))
   const listOf = (stream) =>
     Effect.map(Stream.runCollect(stream), (all) => Array.from(all, (one) => one.id ?? one).join())
   const owners = listOf(DurableActors.find(User, "name", { equals: "ace" }))
