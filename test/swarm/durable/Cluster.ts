@@ -1,5 +1,6 @@
 /** The nodes of a run. It starts them, runs effects at them, and reports their defects, errors and leaks. */
 import * as Cause from "effect/Cause"
+import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
@@ -33,7 +34,12 @@ export class Cluster {
 
   private readonly expected: Array<{ readonly text: string; isLogged: boolean }> = []
 
-  private constructor(private readonly stage: Stage, readonly network: Nodes.Cluster, readonly stubborn: Stubborn) {}
+  private constructor(
+    private readonly stage: Stage,
+    readonly network: Nodes.Cluster,
+    readonly stubborn: Stubborn,
+    private readonly context: Context.Context<never>
+  ) {}
 
   static make(stage: Stage): Effect.Effect<Cluster, never, Scope.Scope> {
     const { tell, violation } = stage
@@ -56,7 +62,11 @@ export class Cluster {
         if (leaked.length > 0) violation("no leak", `${node} has left behind: ${leaked.join("; ")}`)
       }
     })
-    return Effect.map(network, (made) => cluster = new Cluster(stage, made, stubborn))
+    return Effect.zipWith(
+      network,
+      Effect.context<never>(),
+      (made, context) => cluster = new Cluster(stage, made, stubborn, context)
+    )
   }
 
   /** Starts all nodes, each with the right time of day. */
@@ -120,6 +130,12 @@ export class Cluster {
   /** Starts a node unless it has a process. */
   revive(name: string): void {
     if (this.machine(name).process === undefined) this.machine(name).restart()
+  }
+
+  /** Stops a node cleanly, and starts it again. Only a fiber with the context of the simulation goes on while that runs. */
+  stopFor(name: string, millis: () => number): void {
+    const revive = () => this.stage.after(millis(), () => this.revive(name))
+    Effect.runForkWith(this.context)(Effect.map(this.machine(name).stop(), revive))
   }
 
   /** Runs an effect at a node. Returns `None` if the node is down, or ends first. */

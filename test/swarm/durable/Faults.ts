@@ -143,7 +143,7 @@ export class Faults {
         machine.kill()
         return after(draws.size(1, millis), () => cluster.revive(node))
       case "stop":
-        return void Effect.runFork(Effect.map(machine.stop(), () => after(tempo, () => cluster.revive(node))))
+        return cluster.stopFor(node, () => tempo)
       case "pause":
         machine.pause()
         return after(millis, () => machine.resume())

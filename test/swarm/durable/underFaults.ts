@@ -77,10 +77,9 @@ export const underFaults = (
   })
 
 /** Stops may overlap, so that a piece of work sees several owners. */
-const restart = (cluster: Cluster, { after, draws, isHealed, setting: { hosts, tempo } }: Stage): Effect.Effect<void> =>
+const restart = (cluster: Cluster, { draws, isHealed, setting: { hosts, tempo } }: Stage): Effect.Effect<void> =>
   Effect.map(Effect.sleep(draws.between(tempo, 8 * tempo)), () => {
     const host = draws.pick(hosts)
-    const machine = cluster.machine(host)
-    if (isHealed() || machine.status !== "running") return
-    Effect.runFork(Effect.map(machine.stop(), () => after(draws.size(1, tempo), () => cluster.revive(host))))
+    if (isHealed() || cluster.machine(host).status !== "running") return
+    cluster.stopFor(host, () => draws.size(1, tempo))
   })
