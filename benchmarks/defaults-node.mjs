@@ -18,10 +18,12 @@ const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.In
 })
 const add = (n, options) => Effect.flatMap(DurableActor.ref(Counter, `${n % 1_000}`), DurableActor.ask(new Add(), options))
 
+// releases before 0.10.0 give such a call a key by themselves, and refuse the option
+const charge = /^0\.\d\./.test(require("./package.json").version) ? {} : { once: "charge" }
 const Order = Workflow.make("Order", { payload: { id: Schema.String, n: Schema.Int }, idempotencyKey: ({ id }) => id })
 const orders = Order.toLayer(({ n }) =>
   Effect.andThen(
-    Activity.make({ name: "charge", execute: Effect.asVoid(Effect.orDie(add(n, {}))) }),
+    Activity.make({ name: "charge", execute: Effect.asVoid(Effect.orDie(add(n, charge))) }),
     Activity.make({ name: "mail", execute: Effect.void })
   )
 )
