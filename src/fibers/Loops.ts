@@ -18,3 +18,10 @@ export const iterationOf = (context: Context.Context<never>): Schedule.Metadata 
   Context.get(context, Schedule.CurrentMetadata)
 
 export const isBetweenTries = (context: Context.Context<never>): boolean => iterationOf(context) === noTry
+
+/**
+ * Tells `Effect.retry` from `Effect.repeat`, just after the loop has provided the metadata of its first round. The top frame of the
+ * stack restores the context. The next one belongs to the loop, and only in a retry does it see failures.
+ */
+export const isEnteringRetry = (fiber: object): boolean =>
+  Reflect.get(fiber, "_stack").at(-2)?.["~effect/Effect/failureCont"] !== undefined

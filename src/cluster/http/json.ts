@@ -37,7 +37,9 @@ const placeOf = (text: string, at: number): string => {
   return `line ${line}, column ${at - start + 1}`
 }
 
-const [quote, comma, colon] = [0x22, 0x2c, 0x3a]
+const quote = 0x22
+const comma = 0x2c
+const colon = 0x3a
 
 /** Returns the number of fields in a text, or the limit that it exceeds. */
 const measure = (text: string, most: number): number | string => {

@@ -71,10 +71,11 @@ const programs = {
     const work = Effect.retry(all, Schedule.spaced(10))
     return { work, check: Effect.map(written(), (all) => expect(all).toHaveLength(3)) }
   },
-  "a retry that is written by hand repeats its message": (fault) => ({
-    work: Effect.eventually(Effect.andThen(Effect.suspend(() => post(Book, "x", "note paid", { once: "pay" })), fault)),
-    check: Effect.map(written(), (all) => expect(all).toEqual(["paid"]))
-  }),
+  "a retry that is written by hand takes effect once, although its message has the time": (fault) => {
+    const pay = Effect.flatMap(now, (time) => post(Book, "x", `note ${time}`, { once: "pay" }))
+    const check = Effect.map(written(), (all) => expect(all).toHaveLength(1))
+    return { work: Effect.eventually(Effect.andThen(pay, fault)), check }
+  },
   "a call that has changed nothing leaves its name free": (fault) => {
     const work = Effect.gen(function*() {
       yield* call(Book, "x", "pass", { once: "try" })
@@ -139,7 +140,7 @@ for (const [place, make] of Object.entries(places)) {
           expect({ isDone, hasStruck: strikes > 0 }).toEqual({ isDone: true, hasStruck: true })
           yield* a.run(check)
           expect(yield* a.run(deadLetters)).toEqual([])
-        }, { allowsDefect: (defect) => defect === "down" })
+        }, { allowsDefect: (defect) => defect === "down" || /has already used/.test(String(defect)) })
       }
     })
   }

@@ -59,20 +59,18 @@ story("an async function of a task may only read, unless it has the context of t
   expect([changed, begun.length]).toEqual([["eachAttempt", "context"], 6])
 }, { crashes: true })
 
-story("a loop under one name is refused, also if it repeats one message", function*({ host }) {
-  const credit = DurableActor.execute(request("note credit"), { once: "credit" })
+story("a loop under one name never ends well, also if it repeats one message", function*({ host }) {
+  const credit = (id) => Effect.exit(post(Book, id, "note credit", { once: "credit" }))
   const loops = {
-    same: Effect.repeat(Effect.flatMap(DurableActor.ref(Book, "same"), credit), { times: 4 }),
-    failing: Effect.forEach(
-      range(3),
-      (i) =>
-        Effect.andThen(post(Book, "failing", `note ${i}`, { once: "credit" }), Effect.ignore(Effect.fail("declined")))
-    )
+    plain: Effect.repeat(credit("plain"), { times: 4 }),
+    failing: Effect.repeat(Effect.andThen(credit("failing"), Effect.ignore(Effect.fail("declined"))), { times: 4 })
   }
-  const { add, begun, ended, types } = probe({}, (id) => loops[id])
+  const { add, begun, task, types } = probe({}, (id) => loops[id])
   const a = yield* host("a", [], { actors: [Book, ...types] })
-  yield* a.run(Effect.all([add("same"), add("failing"), Effect.sleep(60_000)]))
-  expect([begun.length, ended]).toEqual([2, []])
+  yield* a.run(Effect.andThen(add("plain"), Effect.sleep(60_000)))
+  expect(begun).toHaveLength(1)
+  yield* a.run(Effect.andThen(add("failing", { key: "failing" }), Effect.sleep(60_000)))
+  expect(yield* a.run(Task.describe(task, { key: "failing" }))).toMatchObject({ _tag: "Retrying" })
 }, { crashes: true })
 
 story("a transaction whose parts differ in number from those under its name is held", function*({ host }) {

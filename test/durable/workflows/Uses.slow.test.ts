@@ -12,12 +12,13 @@ const people = ["ann", "bob", "eve"]
 const bankOf = (step, unlucky = []) => {
   const books = new Map()
   const lost = new Set(unlucky)
-  const transfer = (person) =>
-    Effect.flatMap(Activity.idempotencyKey("transfer"), (key) => {
+  const transfer = (person, name) =>
+    Effect.flatMap(Activity.idempotencyKey(name), (key) => {
       if (!books.has(key)) books.set(key, person)
       return Effect.delay(lost.delete(person) ? Effect.fail("lost") : Effect.succeed(books.get(key)), 100)
     })
-  const pay = (person) => Effect.suspend(() => step("pay", transfer(person)))
+  const pay = (person, name) =>
+    Effect.suspend(() => typeof name === "string" ? step(name, transfer(person, name)) : pay(person, "pay"))
   return { pay, paid: () => [...books.values()].toSorted() }
 }
 
@@ -32,11 +33,6 @@ const places = {
     Effect.forEach(people, (one) => Effect.andThen(Activity.idempotencyKey(one), Effect.timeout(pay(one), 5_000))),
   "races": (pay) => Effect.forEach(people, (one) => Effect.tap(race("r", [pay(one), wait("never")]), rest)),
   "other activities": (pay, step) => Effect.forEach(people, (one) => Effect.tap(step(one, pay(one)), rest)),
-  "one other activity": (pay, step) =>
-    Effect.map(
-      step("all", Effect.map(Effect.forEach(people, (one) => Effect.tap(pay(one), rest)), String)),
-      (all) => all.split(",")
-    ),
   "Effect.repeat": (pay) => {
     const receipts = []
     const next = Effect.suspend(() => Effect.map(pay(people[receipts.length]), (one) => receipts.push(one)))
@@ -121,20 +117,15 @@ const loops = {
       return Effect.repeat(Effect.suspend(() => handle(pay(left.shift()))), { times: 2 })
     }])
   ),
-  "a retry around a loop": (pay) => patiently(everyone(pay)),
-  "Activity.retry around a loop": (pay) =>
-    Activity.retry(everyone(pay), { name: "all", schedule: Schedule.spaced("2 minutes") }),
-  "a retry around a loop of races": (pay) => patiently(everyone((one) => race("r", [pay(one)]))),
-  "a retry around a loop of retries": (pay) =>
-    patiently(everyone((one) => Effect.retry(Effect.andThen(pay(one), Effect.void), { times: 0 }))),
-  "a retry around a repeat": (pay) =>
-    patiently(Effect.suspend(() => {
-      const left = [...people]
-      return Effect.repeat(Effect.suspend(() => pay(left.shift())), { times: 2 })
-    })),
-  "a retry around a loop inside an activity": (pay, step) => step("all", Effect.retry(everyone(pay), { times: 2 })),
   "a retry whose Schedule has a retry": (pay) =>
-    Effect.retry(everyone(pay), { while: () => Effect.retry(Effect.succeed(true), { times: 1 }) })
+    everyone((one) => Effect.retry(pay(one), { while: () => Effect.retry(Effect.succeed(true), { times: 1 }) })),
+  "a retry with a fallback of the same name": (pay, step) =>
+    everyone((one) => patiently(Effect.catch(step("pay", Effect.fail("closed")), () => pay(one)))),
+  "a retry around a loop that names its elements, and skips the paid ones": (pay) => {
+    const left = new Set(people)
+    const each = (one) => Effect.map(pay(one, `pay ${one}`), () => left.delete(one))
+    return patiently(Effect.suspend(() => Effect.forEach([...left], each)))
+  }
 }
 
 for (const [name, loop] of Object.entries(loops)) {
@@ -144,6 +135,40 @@ for (const [name, loop] of Object.entries(loops)) {
     expect([yield* a.run(finish()), paid()]).toEqual(["done", people])
   })
 }
+
+const Wallet = puppet("Wallet")
+const retriedLoops = {
+  "a retry around a loop": (pay) => patiently(everyone(pay)),
+  "Activity.retry around a loop": (pay) =>
+    Activity.retry(everyone(pay), { name: "all", schedule: Schedule.spaced("2 minutes") }),
+  "a retry around a loop of races": (pay) => patiently(everyone((one) => race("r", [pay(one)]))),
+  "a retry around a loop of retries": (pay) => patiently(everyone((one) => Effect.retry(pay(one), { times: 1 }))),
+  "a retry around a repeat": (pay) => patiently(Effect.repeat(pay("ann"), { times: 2 })),
+  "a retry around a loop of other activities": (pay, step) => patiently(everyone((one) => step("outer", pay(one)))),
+  "a retry around a loop of calls": (_, step) =>
+    patiently(everyone((one) => step("pay", Effect.orDie(call(Wallet, "w", `note ${one}`, { once: "pay" }))))),
+  "a retry around a loop with compensations": (_, step) =>
+    patiently(everyone(() => Workflow.withCompensation(step("pay"), () => Effect.die("undone")))),
+  "a loop inside an activity": (_, step) => step("all", everyone(() => step("pay")))
+}
+
+for (const [name, loop] of Object.entries(retriedLoops)) {
+  story(`${name} is refused without a failure, because it might skip an element`, function*({ host, step }) {
+    const layer = Job.toLayer(() => Effect.as(loop(bankOf(step).pay, step), "done"))
+    const a = yield* host("a", layer, { actors: [Wallet] })
+    expect(yield* a.run(Effect.andThen(start(), Effect.delay(stateOf(), 3_000))))
+      .toMatchObject({ status: "blocked", detail: expect.stringMatching(/is used several times inside/) })
+  }, { crashes: true })
+}
+
+story("a retry may poll under one name, because that needs no key", function*({ host, step }) {
+  let polls = 0
+  const poll = Effect.repeat(step("poll", Effect.suspend(() => ++polls === 3 ? Effect.fail("down") : Effect.void)), {
+    times: 3
+  })
+  const a = yield* host("a", Job.toLayer(() => Effect.as(patiently(poll), "done")))
+  expect([yield* a.run(finish()), polls]).toEqual(["done", 7])
+})
 
 story("one Activity gets a new key in each month, also after a declined one", function*({ host, step }) {
   const keys = new Set()
@@ -201,7 +226,6 @@ story("each use of a sleep sleeps, and a later use makes the same tokens", funct
 })
 
 story("equal calls of a loop and of its compensations each take effect once", function*({ host, step }) {
-  const Wallet = puppet("Wallet")
   const note = (text) =>
     step(text, Effect.andThen(Effect.orDie(call(Wallet, "w", `note ${text}`, { once: text })), Effect.sleep(1_000)))
   const layer = body(function*() {

@@ -112,6 +112,7 @@ export const exactlyOnceOn = Effect.fnUntraced(function*<E, R>(
   change: Effect.Effect<string, E, R>,
   isolation?: Isolation
 ) {
+  running.assertOwnPart?.()
   const isNested = yield* table.isInTransaction
   const { env, env: { tasks } } = running
   // a surrounding transaction already has its connection, and its limits are left to the application

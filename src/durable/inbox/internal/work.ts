@@ -40,6 +40,8 @@ export interface Running {
   readonly work: Read<Work | undefined>
   /** Tells the parts of one execution apart. */
   readonly part: ReadonlyArray<string | number>
+  /** Throws if a retry might take another part for this one. */
+  readonly assertOwnPart?: () => void
   /** Reads in the open transaction whether a cancellation of the work has committed. */
   readonly isCancelled?: ((isNested: boolean) => Effect.Effect<boolean, unknown>) | undefined
   /** Gives false if the work has ended. A host that was paused may still be running such an attempt. */
@@ -115,6 +117,7 @@ const ofActivity = (scene: Scene, origin: Origin | undefined): Running => {
     attempt: within ?? run,
     work: Effect.succeed({ kind: "execution", id, incarnation }),
     part: [name, history.renewals.get(name) ?? 0, isOwnPart ? origin!.part : earlierSuccesses(scene)],
+    assertOwnPart: () => run.assertOwnName(within?.use, within),
     // a later run may have recorded a failure of this activity
     isCurrent: Effect.map(
       fresh(env, executionOf(env, id)),

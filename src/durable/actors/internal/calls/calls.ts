@@ -3,7 +3,6 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { Buffer } from "node:buffer"
 import { isGeneratedKey } from "../../../../actor/declare/internal/generatedKeys.js"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
@@ -305,8 +304,7 @@ export const call = (
       const read = Effect.suspend(() => send({}))
       return origin.job?.around?.(read, [type], options) ?? read
     }
-    const content = () => Buffer.concat([Buffer.from(tag), message.bytes])
-    const change = { callee: target, types: [type], title: named().title, content, options, timeout, former }
+    const change = { callee: target, types: [type], title: named().title, options, timeout, former }
     return fromWork(origin, fiber, change, send)
   })
 

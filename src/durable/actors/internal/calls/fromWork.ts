@@ -16,8 +16,6 @@ export interface Change {
   readonly types: ReadonlyArray<ActorType>
   /** Names the call in a refusal. */
   readonly title: string
-  /** The bytes of its messages. */
-  readonly content: () => Uint8Array
   readonly options: CallOptions
   readonly timeout: number
   /** The key under which Synod 0.9.0 has made this call. */
@@ -56,15 +54,16 @@ export const checkOutside = (options: CallOptions, title: () => string): (() => 
 export const fromWork = <A, E>(
   origin: Origin,
   fiber: AnyFiber,
-  { callee, content, former, options, timeout, title, types }: Change,
+  { callee, former, options, timeout, title, types }: Change,
   send: (terms: Terms, onAnswer: (outcome: Outcome) => void) => Effect.Effect<A, E>
 ): Effect.Effect<A, E> => {
   const { job, minKeyLifetime: minLifetime } = origin
   const { key, once } = options
   const end = once === undefined
     ? undefined
-    : origin.names.use(JSON.stringify([origin.part, callee.family ?? callee.key, once]), content(), fiber)
-  if (end === "refused") return origin.refuse(usedTwice(title, once!))
+    : origin.names.use(JSON.stringify([origin.part, callee.family ?? callee.key, once]), fiber)
+  if (end === "used") return origin.refuse(usedTwice(title, once!))
+  if (end === "used before a failure") return origin.abort(new Error(usedTwice(title, once!)))
 
   // work that repeats an unanswered call by itself needs a key for that
   const name = once === undefined ? key === undefined ? job?.uniqueName?.() : undefined : `=${once}`

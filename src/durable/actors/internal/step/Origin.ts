@@ -115,7 +115,7 @@ export interface RunningJob {
   /** Returns a name that no other call of any attempt has. Only a job that repeats calls has it. */
   uniqueName?(): string
   /** Ends the attempt at a refused call. By default that call dies. */
-  hold?(misuse: Misuse): Effect.Effect<never>
+  abort?(misuse: Error): Effect.Effect<never>
   /** Ends a call after the attempt was cut off. By default that call is refused. */
   whenCutOff?(): Effect.Effect<never> | undefined
 }
@@ -137,8 +137,8 @@ export class Origin {
   readsOtherActors = false
   /** True if a call has had a key of the application. */
   hasOwnKeys = false
-  /** Its first refused call. It counts also if the code has caught the defect. */
-  misuse: Misuse | undefined = undefined
+  /** Its first refused call. It counts also if the code has caught the defect. Only a `Misuse` holds the work. */
+  misuse: Error | undefined = undefined
   /** Tells the pieces of work apart that run under it one after the other, such as the compensations of a workflow. */
   part = ""
   /** Follows the loops of its fibers. */
@@ -227,8 +227,13 @@ export class Origin {
 
   /** Refuses a call that each further attempt would make too. */
   refuse(message: string): Effect.Effect<never> {
-    const misuse = this.misuse ??= new Misuse({ message })
-    return this.job?.hold?.(misuse) ?? Effect.die(misuse)
+    return this.abort(new Misuse({ message }))
+  }
+
+  /** Refuses a call, and fails the attempt. */
+  abort(error: Error): Effect.Effect<never> {
+    const misuse = this.misuse ??= error
+    return this.job?.abort?.(misuse) ?? Effect.die(misuse)
   }
 
   /** An actor does not wait for its commits, so the store may still lack the very state that its handler has been given. */

@@ -6,7 +6,7 @@ import * as Cause from "effect/Cause"
 import type * as Context from "effect/Context"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import { errorsOf } from "../../../../fibers/Causes.js"
-import { betweenTries, firstRound, isBetweenTries, iterationOf } from "../../../../fibers/Loops.js"
+import { betweenTries, firstRound, isBetweenTries, isEnteringRetry, iterationOf } from "../../../../fibers/Loops.js"
 import { replaceService } from "../../../../fibers/Surroundings.js"
 
 type Iteration = ReturnType<typeof iterationOf>
@@ -39,8 +39,13 @@ export const outsideOfLoops = [betweenTries[0], { ...betweenTries[1] }] as const
 export const roundsAround = (round: Round): ReadonlyArray<Round> =>
   round.outer === undefined ? [round] : [round, ...roundsAround(round.outer)]
 
-export const isInLoop = (round: Round, loop: Round["loop"]): boolean =>
-  roundsAround(round).some((one) => one.loop === loop)
+/** True in a later round of an `Effect.retry` around the earlier one. */
+export const isRetryOf = (earlier: Round, present: Round): boolean => {
+  const around = roundsAround(earlier)
+  return roundsAround(present).some((one) =>
+    one.follows === "failure" && around.some(({ loop }) => loop === one.loop) && !around.includes(one)
+  )
+}
 
 export class Rounds {
   /** Grows with each failure in one of the fibers, but not with an interruption. */
@@ -51,6 +56,7 @@ export class Rounds {
   private readonly fibers = new WeakMap<AnyFiber, { readonly round: Round; readonly left: Round | undefined }>()
   /** A compensation brings the metadata of its round back, which begins no further round. */
   private readonly seen = new WeakSet<Iteration>()
+  private readonly firstOfRetries = new WeakSet<Iteration>()
   /** The latest endings on each fiber that no further round has followed, the last one first. */
   private readonly endings = new WeakMap<AnyFiber, ReadonlyArray<Ending>>()
   /** Set if the last operation was a failure. */
@@ -61,6 +67,11 @@ export class Rounds {
   of(fiber: AnyFiber): Round {
     this.onOperation(fiber)
     return this.fibers.get(fiber)?.round ?? this.ofBody
+  }
+
+  /** True in each round of a retry, also in its first. */
+  isOfRetry({ follows, iteration }: Round): boolean {
+    return follows === "failure" || this.firstOfRetries.has(iteration)
   }
 
   onFailure(fiber: AnyFiber, cause: Cause.Cause<unknown>): void {
@@ -79,7 +90,9 @@ export class Rounds {
     const iteration = iterationOf(context)
     // all first rounds share their metadata, so one inside another would change nothing in the context
     if (iteration === firstRound) {
-      replaceService(fiber, betweenTries[0], { ...firstRound })
+      const own = { ...firstRound }
+      if (isEnteringRetry(fiber)) this.firstOfRetries.add(own)
+      replaceService(fiber, betweenTries[0], own)
       return this.onOperation(fiber)
     }
     const own = this.fibers.get(fiber)

@@ -4,7 +4,6 @@
  */
 import { AsyncLocalStorage, executionAsyncResource } from "node:async_hooks"
 import * as AsyncContext from "../../../../fibers/AsyncContext.js"
-import type { Misuse } from "../runtime/Holds.js"
 
 /** Only the steps of handlers with `self` have an owner. */
 const owners = new AsyncLocalStorage<object>()
@@ -30,7 +29,7 @@ export const currentOwner = (): object | undefined => ownStore(owners)
 /** An attempt of a step or a job. */
 interface Work {
   readonly isEnded: boolean
-  misuse: Misuse | undefined
+  misuse: Error | undefined
 }
 
 const works = new AsyncLocalStorage<Work>()

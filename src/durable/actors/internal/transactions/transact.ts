@@ -225,7 +225,5 @@ export const transact = (node: Node, given: ReadonlyArray<unknown>, options: Cal
     const read = Effect.suspend(() => send({}))
     if (isRead) return origin.job?.around?.(read, types, options) ?? read
     const callee = { type: types[0]!, key: home, partition: partitionOf(home, env.store.partitions) }
-    const content = () =>
-      Buffer.concat(parts.flatMap(({ message, part }) => [Buffer.from(part.actor + message.tag), message.bytes]))
-    return fromWork(origin, fiber, { callee, types, title, content, options, timeout }, send)
+    return fromWork(origin, fiber, { callee, types, title, options, timeout }, send)
   })

@@ -13,7 +13,7 @@ import * as Durations from "../../../../time/Durations.js"
 import type { Target } from "../../../actors/internal/calls/calls.js"
 import { briefOf, Refused } from "../../../actors/internal/errors.js"
 import { stuckFailures } from "../../../actors/internal/jobs/troubles.js"
-import { heldFor, holdsOf } from "../../../actors/internal/runtime/Holds.js"
+import { heldFor, holdsOf, Misuse } from "../../../actors/internal/runtime/Holds.js"
 import { type Running, RunningWork } from "../../../actors/internal/runtime/Shutdown.js"
 import { secondsOf } from "../../../actors/internal/runtime/Waits.js"
 import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
@@ -189,6 +189,8 @@ export class Work implements Running {
       return Effect.flatMap(Effect.exit(Effect.ensuring(attempt, end)), (exit) => {
         const { misuse } = origin
         if (misuse === undefined) return exit
+        // only this attempt fails, and the worker goes on
+        if (!(misuse instanceof Misuse)) return Effect.die(new ItemHeld({ message: misuse.message }))
         if (holds === undefined) return Effect.die(misuse)
         if (misuse instanceof FormerCalls) return hold((this.formerCalls = misuse).message)
         env.tasks.warn(kind, `${this.describe()} is held until a release corrects it`, Cause.die(misuse))

@@ -35,6 +35,7 @@ export class Compensations {
   private oncePerUse(compensation: Finalizer): Finalizer {
     const { counts, ofUses, run: { history, isEnding, uses: { lastStep } } } = this
     if (lastStep === undefined || isEnding || !history.hasPresentRules) return this.watch(compensation, true)
+    this.run.assertOwnName(lastStep.use, undefined)
     const count = counts.get(lastStep) ?? 0
     counts.set(lastStep, count + 1)
     const key = `${count} ${lastStep.name}`

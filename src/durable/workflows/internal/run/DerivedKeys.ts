@@ -32,6 +32,7 @@ export class DerivedKeys {
     if (argument.startsWith(queuePrefix) || !history.hasPresentRules) return undefined
     const fiber = Fiber.getCurrent()! // a fiber derives the key
     const within = sceneOf(fiber)?.within
+    run.assertOwnName(within?.use, within)
     const ofStep = isEnding ? this.textOfStep(argument, within?.use.plain) : undefined
     if (ofStep !== undefined) return ofStep
 

@@ -31,7 +31,7 @@ import {
 import { type AnyExit, isSuccess } from "../exits.js"
 import { Bursts } from "./Bursts.js"
 import type { History, Result } from "./History.js"
-import { type Course, invariant, type Phase, type Stop, successors } from "./phases.js"
+import { BlockingDefect, type Course, invariant, type Phase, type Stop, successors } from "./phases.js"
 import { Postponement } from "./Postponement.js"
 import { type Question, Questions } from "./Questions.js"
 import { Races } from "./Races.js"
@@ -41,7 +41,7 @@ import { Retries } from "./Retries.js"
 import type { Setup } from "./Setup.js"
 import { Starts } from "./Starts.js"
 import { Turns } from "./Turns.js"
-import { type Site, type Use, Uses } from "./Uses.js"
+import { ambiguity, type Site, type Use, Uses } from "./Uses.js"
 
 /** An activity that has begun and not ended. */
 export interface Running extends Begun {
@@ -174,6 +174,12 @@ export class Run {
     const { hasPresentRules, latest, turns } = this.history
     const reachedAt = within?.firstStart ?? turns[this.turns.taken - 1]?.position ?? 0
     return hasPresentRules && latest.force < reachedAt
+  }
+
+  /** Call it before a use gets a key, a receipt or a compensation, which its retries will share. */
+  assertOwnName(use: Use | undefined, within: Running | undefined): void {
+    if (use?.ambiguous === undefined || !this.refusesDoubtsIn(within)) return
+    throw new BlockingDefect(ambiguity(use.ambiguous, "a retry"))
   }
 
   get course(): Course {

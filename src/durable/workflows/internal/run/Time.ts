@@ -52,7 +52,10 @@ export const shortSleep = (run: Run, name: string, turn: Turn, execute: Effect.E
   const key = keys.deferred(name)
   if (run.history.started.has(key) || run.history.results.has(key)) return undefined
   let millis = 0
-  const note = (duration: Duration.Duration) => Effect.sync(() => void (millis = clampedMillis(duration)))
+  const note = (duration: Duration.Duration) =>
+    Effect.sync(() => {
+      millis = clampedMillis(duration)
+    })
   const measure = Effect.provideService(execute, Clock.Clock, clockOfBody(run.realClock!, () => undefined, note))
   const wait = run.ask(key, "wait", turn, undefined)
   const begin = () => millis < Infinity ? times.get(run)!.during({ key, name, turn, millis }, () => wait) : wait
@@ -168,7 +171,9 @@ export class Time {
     const begin = Effect.suspend(() => {
       this.pending.add(sleep)
       if (sleep.name === undefined) ownKeys.set(sleep.key, sleep.beganAt + sleep.millis)
-      return Effect.map(Microtask.forkChild(Effect.interruptible(timer)), (forked) => void (sleep.timer = forked))
+      return Effect.map(Microtask.forkChild(Effect.interruptible(timer)), (forked) => {
+        sleep.timer = forked
+      })
     })
     const cleanUp = Effect.sync(() => {
       if (run.bursts.hasFailedBranch) this.cutUntil = Math.max(this.cutUntil, ownKeys.get(sleep.key) ?? -Infinity)

@@ -1,7 +1,7 @@
 /**
  * Gives each use of a name its own name in the history: `pay`, `pay #2`, `pay #3`. Results, keys and receipts all derive from
  * that name. Only a retry repeats a use: the n-th use of a name in its round is a further attempt of the n-th use of the rounds
- * before. Every other use is new work.
+ * before. Every other use is new work. A round may skip elements of a loop, so only its first use of a name may have keys.
  *
  * A replay asks in the same order, so the body's own uses need only be counted. But it skips finished races, activities and
  * compensations. The uses inside each of those are counted by themselves, and the history records which name each has got.
@@ -27,6 +27,8 @@ export interface Use {
   outcome: "open" | "succeeded" | "failed" | "cut off"
   /** `Bursts.youngest` at its end. Older fibers may have been running beside it. */
   youngestAtEnd: number
+  /** This use or the one around it, if a retry could tell that from other uses of its name only by their order. */
+  ambiguous: Use | undefined
   /** Where it was made. */
   readonly section: Section
   readonly round: Round
@@ -40,6 +42,7 @@ interface Outer {
   readonly name: string
   readonly attempt: number
   readonly isRepeated: boolean
+  readonly use: Use
 }
 
 /** Where the running fiber is. */
@@ -91,6 +94,10 @@ const seriesOf = (place: string, race: string | undefined, plain: string) => JSO
 const slotOf = (series: string, count = 0): string => `${count + 1}${series}`
 
 const ownNames = "each use its own name, and pass that name to Activity.idempotencyKey too"
+
+export const ambiguity = ({ plain }: Use, place: string): string =>
+  `the activity ${quote(plain)} is used several times inside ${place}. A further attempt might skip one use, and ` +
+  `mistake the others for it. Give ${ownNames}`
 
 /** A try of an activity is a round, and so is the activity itself. */
 const roundsOfActivity = 2
@@ -149,10 +156,14 @@ export class Uses {
     else {
       Object.assign(use, { attempt: Math.max(attempt, nextAttemptOf(use)), outcome: "open", youngestAtEnd: Infinity })
     }
-    for (const { all, asked } of loops) {
+    for (const made of loops) {
+      const { all, asked } = made
       if (all.length === asked.size && !asked.has(use)) all.push(use)
+      if (this.isAmbiguous(use, made)) use.ambiguous = use
       asked.add(use)
     }
+    // the code of an activity may take another path when it runs again, and would get the recorded results
+    if (use.ambiguous === use && within !== undefined && !isForced) return ambiguity(use, "another activity")
     if (!history.hasGuessedRetries || !this.wasNamedOtherwise(use, retried !== undefined, site) || isForced) return use
     return `an earlier version of Synod has told the retries of ${quote(plain)} from its other uses in another way. ` +
       "A resume with force runs this use again, and it may get new idempotency keys"
@@ -174,6 +185,13 @@ export class Uses {
 
   private sectionOf({ within }: Site): Section {
     return within === undefined ? this.section : this.ofActivities.getOrInsertComputed(within, () => new Section(""))
+  }
+
+  /** A use after failed ones is a fallback, which a run without failures would not show. */
+  private isAmbiguous(use: Use, { asked, round }: Made): boolean {
+    // Synod 0.9.0 has let the first round pass
+    const isRetried = this.link.history.hasGuessedRetries ? round.follows === "failure" : this.rounds.isOfRetry(round)
+    return isRetried && asked.values().some((one) => one !== use && ["open", "succeeded"].includes(one.outcome))
   }
 
   private isInSkippedRace(site: Site): boolean {
@@ -241,6 +259,7 @@ export class Uses {
       attempt,
       outcome: "open",
       youngestAtEnd: Infinity,
+      ambiguous: site.within?.use.ambiguous,
       section,
       round: this.rounds.of(fiber),
       fiber,

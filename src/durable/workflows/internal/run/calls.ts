@@ -2,8 +2,10 @@
  * The calls that a workflow makes to actors. A replay skips the recorded activities, so each use of an activity is a piece of work
  * of its own, and so is each compensation. The keys of its calls are the same in all its attempts, and last as long as the execution.
  */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import { saysHowOften } from "../../../actors/internal/runtime/callOptions.js"
+import { type CallOptions, saysHowOften } from "../../../actors/internal/runtime/callOptions.js"
+import { Misuse } from "../../../actors/internal/runtime/Holds.js"
 import type { ActorType } from "../../../actors/internal/schemas/ActorType.js"
 import { Origin, type RunningJob } from "../../../actors/internal/step/Origin.js"
 import { compensations, entryOf, type Turn } from "../execution/data.js"
@@ -48,7 +50,8 @@ const record = (run: Run, { attempt, name, turn }: Caller, types: ReadonlyArray<
     return run.record(entryOf("calls", { name, number, value, turn: attempt === 1 ? turn : null }))
   })
 
-const originOf = (run: Run, caller: Caller, halt: Halt, check?: () => void): Origin => {
+/** `halt` ends the run from within the caller. `check` throws if it may not make a call. */
+export const originOf = (run: Run, caller: Caller, halt: Halt, check: (options: CallOptions) => void): Origin => {
   const { name } = caller
   const { history, setup: { incarnation, link, origin: { actorKey, epoch, job }, place } } = run
   let isKept = false
@@ -57,11 +60,14 @@ const originOf = (run: Run, caller: Caller, halt: Halt, check?: () => void): Ori
     work: () => ({ partition: epoch.partition, actor: actorKey }),
     gate: (callee, deadline) => job!.gate(callee, deadline),
     uniqueName: () => `${link.run}/${caller.attempt}/${serial++}/${epoch.env.tasks.mode.ofHost(epoch.env)?.unique()}`,
-    hold: ({ message }) => halt({ _tag: "Block", cause: `a call of the activity ${name} is refused: ${message}` }),
+    abort: (error) =>
+      error instanceof Misuse
+        ? halt({ _tag: "Block", cause: `a call of the activity ${name} is refused: ${error.message}` })
+        : halt({ _tag: "Crash", cause: Cause.die(error) }),
     // the end of the run waits for a compensation, which cannot be interrupted and might retry a refusal forever
     whenCutOff: () => name === compensations && run.phase._tag === "Abandoned" ? Effect.interrupt : undefined,
     around: (call, types, options) => {
-      check?.()
+      check(options)
       if (!isKept && run.origins.length < maxOrigins) run.origins.push(origin)
       isKept = true
       // the loss of a host must not fail the activity, because the workflow would then undo valid work
@@ -78,9 +84,6 @@ const originOf = (run: Run, caller: Caller, halt: Halt, check?: () => void): Ori
   origin.rounds = run.uses.rounds
   return origin
 }
-
-/** `halt` ends the run from within the activity. */
-export const originOfActivity = (run: Run, caller: Caller, halt: Halt): Origin => originOf(run, caller, halt)
 
 /** Of the body, only the compensations may call. */
 export const originOfBody = (run: Run): Origin =>

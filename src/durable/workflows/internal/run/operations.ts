@@ -5,7 +5,7 @@ import * as Fiber from "effect/Fiber"
 import { iterationOf } from "../../../../fibers/Loops.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { briefOf } from "../../../actors/internal/errors.js"
-import { isInLoop, roundsAround } from "../../../actors/internal/step/Rounds.js"
+import { isRetryOf } from "../../../actors/internal/step/Rounds.js"
 import {
   type AnyDeferred,
   type AnyWorkflow,
@@ -145,12 +145,9 @@ const receiverAt = ({ run, within }: Scene): Receiver => (
 )
 
 /** True if a wait expects the signal of an earlier one: it is a retry of that, or a compensation reads what the body has read. */
-const repeats = ({ isFinal, round, within }: Receiver, first: Receiver): boolean => {
-  if (isFinal !== first.isFinal || (within !== first.within && within?.use === first.within?.use)) return true
-  return roundsAround(round).some((one) =>
-    one.follows === "failure" && isInLoop(first.round, one.loop) && !roundsAround(first.round).includes(one)
-  )
-}
+const repeats = ({ isFinal, round, within }: Receiver, first: Receiver): boolean =>
+  isFinal !== first.isFinal || (within !== first.within && within?.use === first.within?.use) ||
+  isRetryOf(first.round, round)
 
 /** Waits for a signal. It blocks the execution if the same branch has got that before. */
 const resultOfSignal = (scene: Scene, key: string, turn: Turn | null): Effect.Effect<Result> => {

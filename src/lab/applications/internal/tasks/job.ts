@@ -13,6 +13,7 @@ import {
 } from "../../../../durable/actors/internal/jobs/attempts.js"
 import type { Epoch } from "../../../../durable/actors/internal/partition/Epoch.js"
 import { actorKey } from "../../../../durable/actors/internal/rows/rowKeys.js"
+import { Misuse } from "../../../../durable/actors/internal/runtime/Holds.js"
 import type { ActorType } from "../../../../durable/actors/internal/schemas/ActorType.js"
 import { earlierSteps } from "../../../../durable/actors/internal/step/gate.js"
 import { Origin } from "../../../../durable/actors/internal/step/Origin.js"
@@ -101,7 +102,8 @@ export const beginJob = (sandbox: Sandbox, input: JobInput, { epoch, limits, typ
         givenUp === undefined ? maxAttemptsOf(attempted, cause, limits, history) : Effect.succeed(0),
         (maxAttempts) => {
           const isCrash = ![...defectsOf(cause)].every(isPassedOn)
-          sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash, misuse: origin.misuse?.message }
+          const misuse = origin.misuse instanceof Misuse ? origin.misuse.message : undefined
+          sandbox.end = { _tag: "Failed", detail, maxAttempts, isCrash, misuse }
         }
       )
     )
