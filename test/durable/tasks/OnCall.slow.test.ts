@@ -191,6 +191,22 @@ describe("the repairs of a serial key", () => {
     expect(new Set(p.begun)).toEqual(new Set(["0"]))
   })
 
+  story("a cancellation spares a task that has come to match its state after the preview", function*({ host }) {
+    const p = probe(hourly, (text, attempt) => text === "first" && attempt > 1 ? Effect.void : Effect.fail("down"))
+    const a = yield* host("a", p.types)
+    yield* a.run(
+      Effect.andThen(Effect.forEach(["first", "second"], (text) => p.add(text, { serialKey })), sleep(2_000))
+    )
+    const input = { action: "cancel", serialKey, state: "Retrying" }
+    const recover = Effect.andThen(Effect.gen(() => repaired(a, { action: "hurry", serialKey })), sleep(2_000))
+    expect(yield* repaired(a, input, (page) => page === 0 ? recover : sleep(0))).toMatchObject({
+      ready: 1,
+      repaired: 0
+    })
+    expect((yield* listed(a)).map(textOf)).toEqual(["second"])
+    expect(yield* repaired(a, input)).toMatchObject({ ready: 1, repaired: 1 })
+  })
+
   story("a hurry ends the delays of retries, and those of delayed tasks only on request", function*({ host }) {
     const p = probe(hourly, (text, attempt) => attempt === 1 && text !== "delayed" ? Effect.fail("down") : Effect.void)
     const a = yield* host("a", p.types)

@@ -72,6 +72,8 @@ interface Many {
   readonly call: (request: RepairPass["request"]) => Effect.Effect<RepairPage, Problem>
 }
 
+type Items = RepairPage["items"]
+
 const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"}`
 
 const nameOf = ({ name, type }: Pick<RepairItem, "name" | "type">): string => `${word(type)} ${word(name)}`
@@ -100,12 +102,12 @@ const previewLines = (tally: Tally, many: Many, time: number): ReadonlyArray<str
   `${counted(tally.ready, many.noun)} would be ${participles[many.action]}, and ${tally.skipped} skipped.`
 ]
 
-const run = Effect.fnUntraced(function*(pass: RepairPass, { call }: Many, onPage: (page: RepairPage) => void) {
+const run = Effect.fnUntraced(function*(pass: RepairPass, { call }: Many, onPage: (items: Items) => void) {
   while (!pass.isDone) {
     const began = performance.now()
     const page = yield* call(pass.request)
-    const pause = pass.take(page, performance.now() - began)
-    onPage(page)
+    const { items, pause } = pass.take(page, performance.now() - began)
+    onPage(items)
     yield* Effect.sleep(pause)
   }
   return pass.tally
@@ -165,7 +167,7 @@ export const repairMany = Effect.fnUntraced(function*(manner: Manner, many: Many
 
   // if none is ready, nobody was asked, so a second preview gives the JSON of the skipped ones
   const pass = new RepairPass(shown.ready > 0 ? manner.rate : undefined, preview)
-  const onPage = ({ items }: RepairPage): void => {
+  const onPage = (items: Items): void => {
     for (const item of items) {
       const { detail, key, outcome } = item
       const isLeft = outcome === "skipped" || outcome === "unknown"

@@ -1,6 +1,9 @@
 /**
  * One pass over the pages of a repair of many: its preview, or the repair. It says what to ask for and when, and sums up the
  * answers. The command and the inspector share it, so it imports only types.
+ *
+ * Other items may have come to match the filter since the preview. So the repair first looks at each page, and then names those
+ * on it that the preview has shown.
  */
 import type { RepairItem, RepairPage } from "./repairs.js"
 
@@ -20,6 +23,8 @@ export interface Group {
 export interface Tally extends Readonly<Record<RepairItem["outcome"], number>> {
   /** How many of the skipped ones have got this repair before. */
   readonly needAgain: number
+  /** How many of them no longer need it. */
+  readonly needless: number
   /** The causes of those that are not skipped, and how they restart. */
   readonly causes: ReadonlyArray<Group>
   readonly plans: ReadonlyArray<Group>
@@ -44,44 +49,55 @@ class Groups {
 }
 
 export class RepairPass {
-  private readonly counts = { ready: 0, repaired: 0, skipped: 0, unknown: 0, needAgain: 0 }
+  private readonly counts = { ready: 0, repaired: 0, skipped: 0, unknown: 0, needAgain: 0, needless: 0 }
   private readonly causes = new Groups()
   private readonly plans = new Groups()
   private readonly reasons = new Groups()
   private cursor: string | undefined
+  /** The outcome of each item that it has counted, by its key. */
+  private readonly outcomes = new Map<string, RepairItem["outcome"]>()
+  private only: ReadonlyArray<string> = []
   /** The first page of the preview sets these. They leave out what has come later. */
   previewedAt: number | undefined
   private upTo: number | undefined
   isDone = false
 
   /** A pass with a `rate` repairs what its `preview` has shown. One without is a preview. */
-  constructor(private readonly rate?: number, preview?: RepairPass) {
+  constructor(private readonly rate?: number, private readonly preview?: RepairPass) {
     this.previewedAt = preview?.previewedAt
     this.upTo = preview?.upTo
   }
 
   /** The fields of the next request. */
   get request() {
-    const { cursor, previewedAt, rate, upTo } = this
+    const { cursor, only, previewedAt, rate, upTo } = this
     return {
       preview: rate === undefined,
       previewedAt,
       ...upTo !== undefined && { upTo },
+      ...rate !== undefined && { only },
       cursor,
       limit: Math.min(maxPageSize, Math.ceil(rate ?? Infinity))
     }
   }
 
-  /** Takes an answer that has taken `millis`. Returns the milliseconds until the next request. */
-  take({ cursor, items, time, upTo }: RepairPage, millis: number): number {
-    this.previewedAt ??= time
-    this.upTo ??= upTo
-    this.cursor = cursor ?? undefined
-    this.isDone = cursor === null
+  /** Takes an answer that has taken `millis`. Returns the items that it has settled, and the milliseconds until the next request. */
+  take(page: RepairPage, millis: number): { readonly items: ReadonlyArray<RepairItem>; readonly pause: number } {
+    const { outcomes, preview, rate } = this
+    this.previewedAt ??= page.time
+    this.upTo ??= page.upTo
+    const fresh = page.items.filter(({ key }) => !outcomes.has(key))
+    const isOpen = ({ outcome }: RepairItem) => rate !== undefined && outcome === "ready"
+    const items = fresh.filter((item) => !isOpen(item))
     for (const item of items) this.count(item)
+    this.only = fresh.filter(isOpen).map(({ key }) => key).filter((key) => preview?.outcomes.get(key) === "ready")
+    if (this.only.length === 0) {
+      this.cursor = page.cursor ?? undefined
+      this.isDone = page.cursor === null
+    }
 
     const changes = items.filter(({ outcome }) => outcome !== "skipped").length
-    return this.rate === undefined || this.isDone ? 0 : Math.max(0, 1_000 * changes / this.rate - millis)
+    return { items, pause: rate === undefined || this.isDone ? 0 : Math.max(0, 1_000 * changes / rate - millis) }
   }
 
   get tally(): Tally {
@@ -90,8 +106,10 @@ export class RepairPass {
   }
 
   private count(item: RepairItem): void {
-    const { cause, causeId, detail, needsAgain, outcome } = item
+    const { cause, causeId, detail, isNeedless, key, needsAgain, outcome } = item
+    this.outcomes.set(key, outcome)
     this.counts[outcome]++
+    if (isNeedless === true) this.counts.needless++
     if (needsAgain) this.counts.needAgain++
     if (outcome === "skipped" || outcome === "unknown") {
       return this.reasons.add(detail ?? outcome, detail ?? outcome, item)

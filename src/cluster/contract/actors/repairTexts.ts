@@ -16,9 +16,6 @@ export const compensationText = (
   return `${subject} has ${outcome}${own && ` (${own})`}${doubt}`
 }
 
-/** Why an item is skipped that no longer needs its repair. */
-export const nothingToDo = "there was nothing left to do"
-
 /** The past participle of each repair. */
 export const participles = {
   restart: "restarted",

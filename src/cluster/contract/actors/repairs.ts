@@ -17,6 +17,8 @@ const shared = {
   preview: optional(Flag),
   /** The `time` of the first page of the preview. What has failed or started later is left out. A repair requires it. */
   previewedAt: optional(Time),
+  /** The keys of the items to repair. The others are only previewed. A cancellation without a `state` goes by `upTo` alone. */
+  only: optional(List(Text).check(Schema.isMaxLength(maxRepairsPerPage))),
   cursor: optional(Text),
   limit: optional(
     Num.check(Schema.isInt(), Schema.isBetween({ minimum: 1, maximum: maxRepairsPerPage }))
@@ -59,12 +61,14 @@ const RepairItem = Struct({
   key: Text,
   causeId: NullOr(Text),
   cause: NullOr(Text),
-  /** Only a preview has `ready`. With `unknown`, the repair may have been made. */
+  /** Only a previewed item is `ready`. With `unknown`, the repair may have been made. */
   outcome: Schema.Literals(["ready", "repaired", "skipped", "unknown"]),
   /** Why it is skipped or unknown, or how it restarts. */
   detail: NullOr(Text),
   /** True if it is skipped because it has got this repair before. */
-  needsAgain: Flag
+  needsAgain: Flag,
+  /** True if it is skipped because it no longer needs the repair. */
+  isNeedless: optional(Flag)
 })
 export type RepairItem = typeof RepairItem.Type
 

@@ -7,7 +7,7 @@ import { useEffect, useRef, useState } from "preact/hooks"
 import type { Input } from "../../contract/actors/api.js"
 import { defaultRate, type Group, RepairPass, type Tally } from "../../contract/actors/RepairPass.js"
 import type { RepairItem, RepairPage } from "../../contract/actors/repairs.js"
-import { nothingToDo, participles } from "../../contract/actors/repairTexts.js"
+import { participles } from "../../contract/actors/repairTexts.js"
 import { messageOf } from "../data/api.js"
 import { useInspector } from "../data/context.js"
 import { counted, dateTime, idText, number, visible } from "../data/text.js"
@@ -49,13 +49,13 @@ export const RepairButton = ({ action, children, search }: { action: Action; sea
 )
 
 /** `onPage` returns false to stop. */
-const run = async (pass: RepairPass, call: Call, onPage: (page: RepairPage) => boolean) => {
+const run = async (pass: RepairPass, call: Call, onPage: (items: ReadonlyArray<RepairItem>) => boolean) => {
   while (!pass.isDone) {
     const began = performance.now()
     const page = await call(pass.request)
-    const pause = pass.take(page, performance.now() - began)
+    const { items, pause } = pass.take(page, performance.now() - began)
     await new Promise((resolve) => setTimeout(resolve, pause))
-    if (!onPage(page)) return
+    if (!onPage(items)) return
   }
 }
 
@@ -132,9 +132,8 @@ interface Progress {
  * attempt whose answer was lost has made it, or it has ended by itself.
  */
 const Reached = ({ action, isDone, tally, total }: Progress & { action: Action }) => {
-  const { reasons, repaired, skipped, unknown } = tally
+  const { needless, repaired, skipped, unknown } = tally
   const done = participles[action]
-  const needless = reasons.find(({ text }) => text === nothingToDo)?.count ?? 0
   const left = skipped + unknown - needless
   const gone = total - repaired - left
   return isDone && gone > 0
@@ -209,7 +208,7 @@ export const RepairMany = <R extends Route>({ children, input, route, text }: Pr
       return isOpen.current
     }
     show([])
-    await run(pass, call, ({ items }) => show(items))
+    await run(pass, call, show)
     return undefined
   }
 

@@ -5,12 +5,12 @@
 import * as Effect from "effect/Effect"
 import type { Input } from "../../../../cluster/contract/actors/api.js"
 import { maxRepairsPerPage, type RepairItem } from "../../../../cluster/contract/actors/repairs.js"
-import { nothingToDo, participles } from "../../../../cluster/contract/actors/repairTexts.js"
+import { participles } from "../../../../cluster/contract/actors/repairTexts.js"
 import type { SteeringError } from "../attachments.js"
 import type { Environment } from "../partition/Environment.js"
 import { invalid } from "./values.js"
 
-export type Verdict = Pick<RepairItem, "detail" | "needsAgain" | "outcome">
+export type Verdict = Pick<RepairItem, "detail" | "isNeedless" | "needsAgain" | "outcome">
 
 export type Request = Input<"repairDeadLetters"> | Input<"repairExecutions"> | Input<"repairTasks">
 
@@ -29,6 +29,10 @@ export const boundsOf = Effect.fnUntraced(function*(env: Environment, request: R
   return { time, limit, latest: previewedAt ?? time }
 })
 
+/** Returns the request for one item, which is a preview unless `only` allows its repair. */
+export const forItem = <R extends Request>(request: R, key: string): R =>
+  request.only?.includes(key) === false ? { ...request, preview: true } : request
+
 /** Returns the verdict on an item whose last such repair is too recent, or undefined. */
 export const repeatOf = ({ action, again = -Infinity }: Request, repairedAt: number | undefined): Verdict | undefined =>
   repairedAt === undefined || repairedAt <= again ? undefined : {
@@ -44,7 +48,9 @@ export const verdictOf = <E>(request: Request, repair: Effect.Effect<boolean, E>
     : Effect.map(
       repair,
       (hasChanged): Verdict =>
-        hasChanged ? { outcome: "repaired", detail: plan, needsAgain: false } : skipped(nothingToDo)
+        hasChanged
+          ? { outcome: "repaired", detail: plan, needsAgain: false }
+          : { ...skipped("there was nothing left to do"), isNeedless: true }
     )
 
 /** The error of one item does not end the page. */

@@ -7,7 +7,7 @@ import type { Node } from "../node.js"
 import { failedAgainAt } from "../step/UsedKeys.js"
 import { causeOf } from "./causes.js"
 import { guardRepair } from "./guards.js"
-import { boundsOf, orSkipped, repeatOf, type Request, skipped, verdictOf } from "./many.js"
+import { boundsOf, forItem, orSkipped, repeatOf, type Request, skipped, verdictOf } from "./many.js"
 import { operatorOf } from "./operator.js"
 
 type Letter = DeadLetterPage["items"][number]
@@ -35,7 +35,7 @@ export const repairDeadLetters = Effect.fnUntraced(
     const items = yield* Effect.forEach(
       letters,
       (letter) =>
-        Effect.map(orSkipped(request, repairLetter(node, by, request, letter)), (verdict) => ({
+        Effect.map(orSkipped(request, repairLetter(node, by, forItem(request, letter.key), letter)), (verdict) => ({
           type: letter.type,
           name: letter.task === undefined ? letter.id : letter.task.key ?? letter.task.serialKey ?? letter.key,
           key: letter.key,

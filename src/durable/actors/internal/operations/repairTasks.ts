@@ -9,7 +9,7 @@ import { type Address, timeOf } from "../rows/rowKeys.js"
 import { idOf } from "../schemas/taskKeys.js"
 import { failedAgainAt } from "../step/UsedKeys.js"
 import { causeOf } from "./causes.js"
-import { boundsOf, orSkipped, verdictOf } from "./many.js"
+import { boundsOf, forItem, orSkipped, verdictOf } from "./many.js"
 import { catchUp, operatorOf } from "./operator.js"
 import { deadLetterIn } from "./pages.js"
 import { repairLetter } from "./repairLetters.js"
@@ -43,10 +43,15 @@ export const repairTasks = Effect.fnUntraced(function*(node: Node, by: string, r
     if (letter !== undefined) return Effect.succeed((failedAgainAt(letter[1]) ?? timeOf(letter[1])) <= latest)
     return Effect.map(nextAt, (at) => at !== null)
   }
+  // a task that is given up meanwhile gets another key, and must be cancelled with the others
+  const requestFor = ({ key }: Tasks.Found) => state === undefined ? request : forItem(request, key)
   const items = yield* Effect.forEach(
     yield* Effect.filter(page.found, isIncluded),
     (task) =>
-      Effect.map(repair(node, by, request, task), (verdict): RepairItem => ({ ...itemOf(type, task), ...verdict })),
+      Effect.map(repair(node, by, requestFor(task), task), (verdict): RepairItem => ({
+        ...itemOf(type, task),
+        ...verdict
+      })),
     // a retry and a cancellation have an order
     { concurrency: action === "hurry" ? 16 : 1 }
   )

@@ -9,6 +9,7 @@ import type { Node } from "../../../actors/internal/node.js"
 import { causeOf, isFiltered } from "../../../actors/internal/operations/causes.js"
 import {
   boundsOf,
+  forItem,
   orSkipped,
   repeatOf,
   skipped,
@@ -144,17 +145,17 @@ export const repairMany = Effect.fnUntraced(function*(node: Node, singles: Singl
   const page = yield* pageOf(singles, request, limit)
   const executions = page.items.filter(({ failedAt, startedAt }) => (failedAt ?? startedAt ?? 0) <= latest)
 
+  const verdictOn = (one: ExecutionSummary) => repairOne(node, singles, forItem(request, one.executionId), one)
   const itemOf = (one: ExecutionSummary) =>
-    Effect.map(orSkipped(request, repairOne(node, singles, request, one)), ({ detail, needsAgain, outcome }) => ({
+    Effect.map(orSkipped(request, verdictOn(one)), (verdict) => ({
       type: one.workflow,
       name: one.idempotencyKey ?? one.executionId,
       key: one.executionId,
       causeId: one.causeId ?? null,
       cause: one.cause === null ? null : causeOf(one.cause),
-      outcome,
+      ...verdict,
       // without the name, equal reasons can be counted
-      detail: detail?.replaceAll(subjectOf(one), "it") ?? null,
-      needsAgain
+      detail: verdict.detail?.replaceAll(subjectOf(one), "it") ?? null
     }))
   const items = yield* Effect.forEach(executions, itemOf, { concurrency })
   return { items, cursor: page.cursor, time } satisfies RepairPage
