@@ -10,9 +10,11 @@ import * as Scope from "effect/Scope"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import { clampedMillis } from "../../../fibers/clamping.js"
 import * as Microtask from "../../../fibers/Microtask.js"
+import { isReentrant } from "../../../protocols/lock/index.js"
 import type { LockClient } from "./client.js"
 import { watch } from "./lateDeadlock.js"
 import { Visit } from "./metrics.js"
+import { idOf, isNamed } from "./owner.js"
 import type { Holding } from "./reentry.js"
 import type { Ask, Refused, Restore } from "./request.js"
 import { maxHoldsOf, refusal } from "./request.js"
@@ -33,10 +35,14 @@ export const acquireInCluster = (client: LockClient, restore: Restore, ask: Ask,
       : () => Math.max(0, clampedMillis(timeout) - visit.elapsed)
     const attempt: Holding = Effect.flatMap(sessionOf(client, restore, visit, left), (lockSession) => {
       if ("_tag" in lockSession) return refuse(lockSession)
-      const request = lockSession.acquire({ holder, names, mode, isTry: ask.isTry === true, maxHolds: maxHoldsOf(ask) })
+      // permits that were passed on must not seem to wait for this request
+      const isApart = !isReentrant(mode) && !isNamed(holder) && lockSession.hasPassedOn(holder, names[0]!, scope)
+      const owner = isApart ? lockSession.ownerLike(idOf(holder)) : holder
+      const isTry = ask.isTry === true
+      const request = lockSession.acquire({ holder: owner, names, mode, isTry, maxHolds: maxHoldsOf(ask) })
       const release = (onDone: () => void) => lockSession.release(request, onDone)
       if (ask.isTake === true) request.scope = scope
-      watch(client.port, lockSession, request, scope)
+      watch(client.port, lockSession, request)
       return Effect.matchCauseEffect(restore(answerTo(lockSession, request, left)), {
         onFailure: (cause) => { // the caller has left
           visit.answered(false)

@@ -11,6 +11,7 @@ import * as Stream from "effect/Stream"
 import * as NodeId from "../../../core/NodeId.js"
 import * as Causes from "../../../fibers/Causes.js"
 import * as Microtask from "../../../fibers/Microtask.js"
+import * as ObservedLog from "../../../fibers/ObservedLog.js"
 import { settlingClock } from "../../../fibers/testClock.js"
 import { fromSchema } from "../../../network/Codec.js"
 import type { NetworkService } from "../../../network/Network.js"
@@ -150,6 +151,7 @@ const portOf = (machine: Port["machine"], handOver: Port["handOver"]): Effect.Ef
     return {
       machine,
       handOver,
+      warn: (text) => void run(ObservedLog.warning(text)),
       now: () => globalThis.Number(clock.monotonicTimeNanosUnsafe()) / 1e6,
       later: (millis, then) => void run(Microtask.forkIn(Effect.delay(Effect.sync(then), millis), scope))
     }

@@ -4,6 +4,8 @@
  *   two independent owners. Every body is assumed to wait for all fibers that it forked.
  * - The holders of a semaphore all wait, and leave too few permits only together.
  *
+ * A wait that needs both explanations is only logged: work that starts further work in the background looks the same.
+ *
  * A request that may be part of one reads the state after a second, and again each second. Of all requests that wait for
  * each other, the latest gives way.
  * Source: the reduction of a graph and its knots, after R. C. Holt, ACM Computing Surveys 4(3), 1972.
@@ -12,7 +14,7 @@
  */
 import * as Exit from "effect/Exit"
 import { isSame, placeIn } from "../../../protocols/lock/Deadlock.js"
-import type { Hold, Lock, Owner, State, Waiter } from "../../../protocols/lock/index.js"
+import type { Lock, Owner, State, Waiter } from "../../../protocols/lock/index.js"
 import { isBlockedBy, unitsOf } from "../../../protocols/lock/Mode.js"
 import { idOf, isNamed, parentsOf } from "./owner.js"
 import type { LockSession, Port, Request } from "./session.js"
@@ -20,20 +22,29 @@ import type { LockSession, Port, Request } from "./session.js"
 /** The interval between two checks of a waiting request. */
 const lookMillis = 1_000
 
-/** Ends the request with a deadlock if it has closed one. `scope` is the Scope around its caller. @internal */
-export const watch = (port: Port, lockSession: LockSession, request: Request, scope: object | undefined): void => {
+/** A suspected deadlock is logged when it has lasted for this many checks. */
+const suspectLooks = 10
+
+/** The kinds of waits that a search follows. */
+type Assumption = "forks" | "sums" | "both"
+
+/** Ends the request with a deadlock if it has closed one. @internal */
+export const watch = (port: Port, lockSession: LockSession, request: Request): void => {
   const own = { session: lockSession.id, holder: request.wish.holder }
   // nobody waits for the end of any other request
   if (parentsOf(own.holder).length === 0 && !lockSession.hasSeveralRequests(own.holder)) return
-  /** Callers with one name do not wait for each other, and another fiber may close the Scope of an earlier `take`. */
-  const mayEndAlone = (hold: Hold, name: string): boolean =>
-    isNamed(hold.holder) ||
-    (isSame(hold, own) && lockSession.requestsFor(own.holder, name).some((one) => (one.scope ?? scope) !== scope))
+  let suspicions = 0
+  const search = (state: State) => {
+    const cycleBy = (assumption: Assumption) => new Waits(state, assumption).closedBy(own, request.seq)
+    return { cycle: cycleBy("sums") ?? cycleBy("forks"), isSuspect: cycleBy("both") !== undefined }
+  }
   const look = (): void => {
     if (request.outcome !== undefined) return
-    port.machine.unsafeRead((state) => new Waits(state, mayEndAlone).closedBy(own, request.seq), (found) => {
+    port.machine.unsafeRead(search, (found) => {
       if (request.outcome !== undefined) return
-      const cycle = Exit.isSuccess(found) ? found.value : undefined
+      const { cycle, isSuspect } = Exit.isSuccess(found) ? found.value : { cycle: undefined, isSuspect: false }
+      suspicions = isSuspect ? suspicions + 1 : 0
+      if (suspicions === suspectLooks) port.warn(suspicion(request))
       if (cycle === undefined) return port.later(lookMillis, look)
       lockSession.release(request, () => {})
       request.end({ _tag: "Deadlock", cycle })
@@ -41,6 +52,12 @@ export const watch = (port: Port, lockSession: LockSession, request: Request, sc
   }
   port.later(lookMillis, look)
 }
+
+const suspicion = ({ wish: { names } }: Request): string =>
+  `synod: a request for ${
+    JSON.stringify(names)
+  } waits for holders of permits who have each forked a fiber that waits ` +
+  "too. If they wait for those fibers, as in Effect.all or Effect.timeout, that is a deadlock. Take all permits at once"
 
 /** An owner in the graph of waits. */
 interface Vertex {
@@ -62,7 +79,7 @@ class Waits {
   /** By session, the holders that the body of each owner has forked. */
   private readonly forks = new Map<number, Map<string, Array<string>>>()
 
-  constructor(private readonly state: State, private readonly mayEndAlone: (hold: Hold, name: string) => boolean) {}
+  constructor(private readonly state: State, private readonly assumption: Assumption) {}
 
   /** Returns a cycle of owners that wait forever, this one first, if its request is the latest among them. */
   closedBy(owner: Owner, seq: number): ReadonlyArray<Owner> | undefined {
@@ -102,7 +119,7 @@ class Waits {
           const { from, holders } = obstacles.getOrInsertComputed(name, () => this.obstacleAt(name, isStuck))
           return place >= from ? holders : []
         }),
-        ...this.forkedBy(owner).filter(isStuck)
+        ...this.assumption === "sums" ? [] : this.forkedBy(owner).filter(isStuck)
       ])
   }
 
@@ -110,7 +127,8 @@ class Waits {
   private obstacleAt(name: string, isStuck: (vertex: Vertex) => boolean) {
     const { holds, queue } = this.lockOf(name)
     const lasting = holds.filter((hold) => isStuck(this.vertexOf(hold)))
-    const counted = lasting.filter((hold) => !this.mayEndAlone(hold, name))
+    // callers with one name do not wait for each other
+    const counted = this.assumption === "forks" ? [] : lasting.filter(({ holder }) => !isNamed(holder))
     const units = counted.reduce((sum, hold) => sum + unitsOf(hold), 0)
     const largest = lasting.reduce((most, hold) => Math.max(most, unitsOf(hold)), units)
     const from = queue.findIndex(({ mode }) => largest + mode.units > mode.limit)

@@ -25,6 +25,7 @@ export interface Port {
   /** Monotonic milliseconds. */
   readonly now: () => number
   readonly later: (millis: number, then: () => void) => void
+  readonly warn: (text: string) => void
   /**
    * An owner has permanently left a lock that it held alone. Reports the next owner, or returns false to leave this to
    * the log.
@@ -183,9 +184,15 @@ export class LockSession {
     return requests !== undefined && requests.size > 1 && !requests.values().filter(isKept).drop(1).next().done
   }
 
-  /** Returns the requests of an owner for a name that it has not released. */
-  requestsFor(holder: string, name: string): ReadonlyArray<Request> {
-    return (this.claims.get(join(" ", holder, name)) ?? noClaims).requests.filter(isKept)
+  /** Whether an owner still has permits from a `take` in another Scope, which another fiber may close. */
+  hasPassedOn(holder: string, name: string, scope: object | undefined): boolean {
+    const { requests } = this.claims.get(join(" ", holder, name)) ?? noClaims
+    return requests.some((one) => isKept(one) && (one.scope ?? scope) !== scope)
+  }
+
+  /** Returns an owner that no other request has. */
+  ownerLike(id: string): string {
+    return `${id}.${this.seq}`
   }
 
   private begin(request: Request): void {
