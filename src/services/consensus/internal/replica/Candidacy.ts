@@ -5,14 +5,13 @@
  * ```
  * each round, a node with calls --Bid(calls)--> the nodes that may lead
  * ```
- * Calls have no names, so they are counted. A call that has succeeded still counts until the next one begins, because its
- * work is done. The lead only moves to a node with more calls, so it never moves in a circle. Bids repeat and expire, so
- * a lost one only delays the change.
+ * Calls have no names, so they are counted. A call that has succeeded still counts until its fiber makes the next one,
+ * because its work is done. The lead only moves to a node with more calls, so it never moves in a circle. Bids repeat and
+ * expire, so a lost one only delays the change.
  *
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
@@ -48,25 +47,36 @@ interface Port {
 export class Candidacy {
   /** The calls that wait or work. */
   private calls = 0
-  private successes = 0
+  /** How the last call of each fiber has ended, unless it is in a further one, and the numbers of those endings. */
+  private readonly endings = new WeakMap<object, "Success" | "Failure">()
+  private readonly ended = { Success: 0, Failure: 0 }
+  /** The successes that no call of any fiber has followed. After a failure only these count, so that no work is left undone. */
+  private latestSuccesses = 0
   private round = 0
-  /** Whether another node had more calls in the last round. A node gets one round to make a call, or to repeat one. */
+  /** Whether another node had more calls in the last round. A node gets one round to make a call, or to retry one. */
   private wasOutbid = false
   private readonly bids = new Map<NodeId, { readonly bid: Bid; readonly round: number }>()
   private readonly hasWork = new Microtask.Latch()
 
   /** Counts a call of `whileLeading`. */
   during<A, E, R>(call: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    const begin = Effect.sync(() => {
+    const { ended, endings } = this
+    const begin = Effect.withFiber((fiber) => {
+      const last = endings.get(fiber)
+      endings.delete(fiber)
+      if (last !== undefined) ended[last]--
+      if (last === "Failure") this.wasOutbid = false
       this.calls++
-      this.successes = Math.max(0, this.successes - 1)
-      this.wasOutbid = false
+      this.latestSuccesses = Math.max(0, this.latestSuccesses - 1)
       this.hasWork.openUnsafe()
+      return Effect.succeed(fiber)
     })
-    return Effect.acquireUseRelease(begin, () => call, (_, exit) =>
+    return Effect.acquireUseRelease(begin, () => call, (fiber, { _tag: ending }) =>
       Effect.sync(() => {
         this.calls--
-        if (Exit.isSuccess(exit)) this.successes++
+        endings.set(fiber, ending)
+        ended[ending]++
+        if (ending === "Success") this.latestSuccesses++
       }))
   }
 
@@ -88,7 +98,8 @@ export class Candidacy {
     for (const [node, { round }] of this.bids) if (this.round - round >= bidRounds) this.bids.delete(node)
     this.round++
     const bids = Array.from(this.bids, ([node, { bid }]) => ({ node, ...bid })).sort((a, b) => b.calls - a.calls)
-    const higher = bids.filter(({ calls }) => calls > this.calls + this.successes).map(({ node }) => node)
+    const done = this.ended.Failure > 0 ? this.latestSuccesses : this.ended.Success
+    const higher = bids.filter(({ calls }) => calls > this.calls + done).map(({ node }) => node)
     const heirs = this.wasOutbid ? higher : []
     this.wasOutbid = higher.length > 0
     const own = new Bid(this.calls, heirs.length > 0)
