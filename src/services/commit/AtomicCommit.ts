@@ -456,7 +456,7 @@ export interface TwoPhaseCommitService {
   /** The outcome of any transaction. `Forgotten`: it ended at all participants, and its record was deleted. */
   readonly outcome: (
     tx: TxId
-  ) => Effect.Effect<"Committed" | "Aborted" | "Pending" | "Forgotten", CoordinatorUnavailable>
+  ) => Effect.Effect<"Committed" | "Aborted" | "Pending" | "Forgotten", CoordinatorUnavailable | PartlyCommitted>
   /** The transactions that this node's participants have promised to commit, and whose decision they wait for. */
   readonly inDoubt: Effect.Effect<ReadonlyArray<InDoubtTx>>
   /** Ends a transaction at this node's participants by an operator's decision, which may be wrong. */

@@ -293,8 +293,8 @@ const serve = (
   Effect.gen(function*() {
     const service = make(node, yield* join(node), yield* joinBackups(node.settings.participants))
     yield* Effect.addFinalizer(() => node.participants.drain(() => node.events.isOver))
-    yield* Microtask.forkScoped(node.participants.attend(outcomeOfHeld(node, service), node.suspect))
-    if (node.settings.member !== undefined) yield* Microtask.forkScoped(takeOver(node, outcomeOfHeld(node, service)))
+    yield* Microtask.forkScoped(node.participants.attend(outcomeOfHeld(node), node.suspect))
+    if (node.settings.member !== undefined) yield* Microtask.forkScoped(takeOver(node, outcomeOfHeld(node)))
     if (node.settings.config.mayForget !== true) yield* Microtask.forkScoped(settleOrphans(node, service.outcome))
     yield* Microtask.forkScoped(node.participants.watch)
     return service

@@ -57,7 +57,7 @@ describe.each([
     )
     const run = (options?) =>
       a.run(Effect.catch(Effect.timeout(TwoPhaseCommit.run(work, options), "2 minutes"), Effect.succeed))
-    return { a, b, c, cluster, run, ...stores }
+    return { a, b, c, cluster, run, work, ...stores }
   })
   const lostAtB = { _tag: "PartlyCommitted", lost: [{ node: "b", participant: "far" }] }
 
@@ -77,6 +77,31 @@ describe.each([
       expect((yield* run())._tag).toBe("Committed")
       own.isLosing = true
       expect((yield* run()).lost).toEqual([{ node: "a", participant: "own" }])
+    })
+  )
+
+  it.sim(
+    "law: outcome does not call a transaction Committed whose loss the node knows",
+    once,
+    Effect.gen(function*() {
+      const { a, far, run } = yield* setUp
+      far.isLosing = true
+      const error = yield* run()
+      expect(error).toMatchObject(lostAtB)
+      const told = Effect.flatMap(TwoPhaseCommit.TwoPhaseCommit, (commit) => commit.outcome(error.tx))
+      expect(yield* a.run(Effect.catch(told, Effect.succeed))).toMatchObject(lostAtB)
+    })
+  )
+
+  it.sim(
+    "law: a run whose node stops before all parts have committed is in doubt",
+    once,
+    Effect.gen(function*() {
+      const { a, far, work } = yield* setUp
+      far.isAway = true
+      const running = yield* Effect.forkChild(Effect.flip((yield* a.run(TwoPhaseCommit.TwoPhaseCommit)).run(work)))
+      yield* Effect.delay(a.stop, "2 seconds")
+      expect(yield* Fiber.join(running)).toMatchObject({ _tag: "InDoubt" })
     })
   )
 

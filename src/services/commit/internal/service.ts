@@ -13,7 +13,7 @@ import { firstAlone, partsOf } from "../../../protocols/two-phase-commit/TxId.js
 import type { Reply, Status } from "../../../protocols/two-phase-commit/Types.js"
 import type { BackupRegistry } from "../../internal/backup.js"
 import type { Decision, Enlisted, HeuristicOutcome, InDoubtTx, TwoPhaseCommitService } from "../AtomicCommit.js"
-import { CoordinatorUnavailable, TxAborted } from "../AtomicCommit.js"
+import { CoordinatorUnavailable, PartlyCommitted, TxAborted } from "../AtomicCommit.js"
 import { outcomeInLog } from "./fences.js"
 import type { CommitNode } from "./node.js"
 import { insist } from "./node.js"
@@ -57,7 +57,14 @@ export const make = (
                   : Effect.fail(new TxAborted({ outcome }))))
         )
       }),
-    outcome: (tx) => Effect.mapError(outcomeOf(node, tx), ({ reason }) => new CoordinatorUnavailable({ reason, tx })),
+    outcome: (tx) =>
+      outcomeOf(node, tx).pipe(
+        Effect.mapError(({ reason }) => new CoordinatorUnavailable({ reason, tx })),
+        Effect.tap(() => {
+          const lost = node.participants.losses.of(tx)
+          return lost.length === 0 ? Effect.void : new PartlyCommitted({ tx, lost })
+        })
+      ),
     inDoubt: Effect.sync(() => [
       ...inDoubtAt(node),
       ...orphansOf(node).map((tx) => ({ tx, participants: node.participants.of(tx), peers: [] }))
@@ -87,7 +94,10 @@ const resolve = (node: CommitNode, tx: TxId, decision: Decision): Effect.Effect<
     }
   )
 
-const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService["outcome"]> => {
+/** What was decided, whatever the participants have made of it. */
+type Decided = Effect.Effect<(typeof said)[Status], CoordinatorUnavailable>
+
+const outcomeOf = (node: CommitNode, tx: TxId): Decided => {
   const told = outcomeAtCoordinator(node, tx)
   if (node.settings.member === undefined) return told
   const logged = Effect.timeoutOrElse(outcomeInLog(node, tx), {
@@ -107,7 +117,7 @@ const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService
   })
 }
 
-const outcomeAtCoordinator = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService["outcome"]> =>
+const outcomeAtCoordinator = (node: CommitNode, tx: TxId): Decided =>
   Effect.flatMap(statusOf(node, tx), (status) => {
     // acceptors also say this of a transaction that they have never heard of
     if (status === "forgotten" && node.settle !== undefined && orphansOf(node).includes(tx)) {
@@ -131,17 +141,17 @@ const outcomeAtCoordinator = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCo
  * the log decides, as it does for a participant that has waited too long. The log cannot have forgotten a commit, since
  * it does so only after each store has carried that out.
  */
-export const outcomeOfHeld =
-  ({ decider }: CommitNode, { outcome }: TwoPhaseCommitService): TwoPhaseCommitService["outcome"] => (tx) =>
-    Effect.catch(outcome(tx), (error) => {
-      if (decider === undefined) return error
-      const decided = Effect.gen(function*() {
-        if (!(yield* decider.decides(tx))) return yield* error
-        const { decision } = yield* decider.propose({ transaction: tx, decision: "abort", participants: [] })
-        return decision === "commit" ? said.committed : said.aborted
-      })
-      return Effect.timeoutOrElse(decided, { duration: askTimeout, orElse: () => Effect.fail(error) })
+export const outcomeOfHeld = (node: CommitNode) => (tx: TxId): Decided =>
+  Effect.catch(outcomeOf(node, tx), (error) => {
+    const { decider } = node
+    if (decider === undefined) return error
+    const decided = Effect.gen(function*() {
+      if (!(yield* decider.decides(tx))) return yield* error
+      const { decision } = yield* decider.propose({ transaction: tx, decision: "abort", participants: [] })
+      return decision === "commit" ? said.committed : said.aborted
     })
+    return Effect.timeoutOrElse(decided, { duration: askTimeout, orElse: () => Effect.fail(error) })
+  })
 
 /** Asks the coordinator of a transaction, and repeats a question that was lost. */
 const statusOf = (node: CommitNode, tx: TxId): Effect.Effect<Status, CoordinatorUnavailable> =>

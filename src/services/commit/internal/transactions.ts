@@ -3,6 +3,7 @@
  *
  * @internal
  */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { NodeId } from "../../../core/NodeId.js"
@@ -53,7 +54,7 @@ class Awaited<A, E = never> {
 export class Runs {
   private readonly ids = { epoch: 0, sequence: 0, alone: TxIds.firstAlone }
   /** The callers that wait until every participant has carried out a commit. */
-  private readonly ending = new Map<TxId, Awaited<void>>()
+  private readonly ending = new Map<TxId, Awaited<void, InDoubt>>()
 
   /** `elsewhere` gives a transaction to another node if no other node takes part. */
   constructor(private readonly node: CommitNode, private readonly elsewhere: Elsewhere) {
@@ -62,7 +63,7 @@ export class Runs {
       onEvent: (event) => {
         if (event._tag === "Ended") ending.get(event.tx)?.end(Effect.void)
       },
-      onEnd: () => ending.forEach((ended) => ended.end(Effect.void))
+      onEnd: () => ending.forEach((ended, tx) => ended.end(Effect.fail(new InDoubt({ tx }))))
     })
   }
 
@@ -156,7 +157,7 @@ export class Runs {
             }
             // `undefined` as in `completionOf`
             const completion = new Awaited<Outcome | undefined, InDoubt | CoordinatorUnavailable>()
-            const ended = this.awaitsParticipants(work, options) ? new Awaited<void>() : undefined
+            const ended = this.awaitsParticipants(work, options) ? new Awaited<void, InDoubt>() : undefined
             const isPatient = ended !== undefined
             if (isPatient) this.ending.set(tx, ended)
             const voteTimeout = options.prepareTimeout === undefined
@@ -178,14 +179,21 @@ export class Runs {
                 }
                 // it is committed, even if the caller leaves now
                 return outcome._tag === "Committed" && isPatient
-                  ? Effect.as(Effect.exit(restore(this.carriedOut(tx, ended, options))), outcome)
+                  ? Effect.as(
+                    Effect.catchCauseIf(
+                      restore(this.carriedOut(tx, ended, options)),
+                      Cause.hasInterrupts,
+                      () => Effect.void
+                    ),
+                    outcome
+                  )
                   : Effect.succeed(outcome)
               })
             })
             if (!isPatient && removal === undefined) return concluded
             const onRemoved = (): void => {
               completion.end(Effect.fail(new InDoubt({ tx })))
-              ended?.end(Effect.void)
+              ended?.end(Effect.fail(new InDoubt({ tx })))
             }
             removal?.listeners.add(onRemoved)
             return Effect.ensuring(
@@ -209,7 +217,7 @@ export class Runs {
   }
 
   /** Waits until all participants have committed, and warns if that takes longer than their votes may. */
-  private carriedOut(tx: TxId, ended: Awaited<void>, options: RunOptions): Effect.Effect<void> {
+  private carriedOut(tx: TxId, ended: Awaited<void, InDoubt>, options: RunOptions): Effect.Effect<void, InDoubt> {
     const millis = clampedMillis(options.prepareTimeout ?? this.node.settings.config.voteTimeout ?? 5_000)
     const warning = () =>
       ObservedLog.warning(
