@@ -300,3 +300,21 @@ it.sim(
     expect(yield* node.run(KeyValue.get("k"))).toEqual(Option.some("h"))
   })
 )
+
+it.sim(
+  "a backup names a member that is down, because only that one may have a store",
+  { seeds: 1, reduceFor: 0 },
+  Effect.gen(function*() {
+    const [a, b] = yield* started(Total.layer, { peers })
+    yield* soon(a.run(count()))
+    yield* b.restart({ layer: on(Layer.merge(Total.layer, withLocalStore), { peers }) })
+    yield* Effect.sleep("10 seconds")
+    const outcome = a.run(Effect.match(backup({ omit: ["key-value"] }), {
+      onFailure: ({ message }) => message,
+      onSuccess: (pieces) => `complete, and omits [${manifestOf(pieces).omitted}]`
+    }))
+    expect(yield* outcome).toContain(`store "stock"`)
+    yield* Effect.andThen(b.kill, Effect.sleep("10 seconds"))
+    expect(yield* outcome).toMatch(/^complete, .*only the member b runs, which gave no answer]$/)
+  })
+)

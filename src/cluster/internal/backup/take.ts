@@ -175,11 +175,13 @@ export class Backups implements BackupRegistry {
       yield* Effect.scoped(collect(sources, "latest"))
       for (let count = 1;; count++) {
         const [found, answers] = yield* this.pauses.during(search)
-        if (typeof found !== "string") return [found, [...answers.values()].flat()] as const
-        if (count === maxPauses) {
-          const silent = this.membership.present.filter((member) => !answers.has(member))
-          return yield* new BackupFailed({ detail: noMoment(found, silent) })
+        const silent = this.membership.present.filter((member) => !answers.has(member))
+        if (typeof found !== "string") {
+          // the archive of a node that has only durable actors has no manifest
+          const unknown = found.captures.length === 0 ? [] : silent.map(dataOfSilent)
+          return [found, [...answers.values(), unknown].flat()] as const
         }
+        if (count === maxPauses) return yield* new BackupFailed({ detail: noMoment(found, silent) })
         yield* Durations.sleep(millis)
       }
     })
@@ -190,6 +192,10 @@ const listedIn = <A>(set: Set<A>, item: A): Effect.Effect<void, never, Scope.Sco
   Effect.acquireRelease(Effect.sync(() => void set.add(item)), () => Effect.sync(() => set.delete(item)))
 
 const namesOf = (data: ReadonlyArray<Pauses.Data>): ReadonlyArray<string> => [...new Set(data.map(({ name }) => name))]
+
+const dataOfSilent = (member: string): Pauses.Data => (
+  { name: `any that only the member ${member} runs, which gave no answer`, isNeeded: false }
+)
 
 const wouldLack = (names: ReadonlyArray<string>): string =>
   `the backup would lack the data of these services: ${
