@@ -207,6 +207,16 @@ describe("the repairs of a serial key", () => {
     expect(yield* repaired(a, input)).toMatchObject({ ready: 1, repaired: 1 })
   })
 
+  story("a cancellation deletes only the tasks that it names", function*({ host }) {
+    const p = probe()
+    const a = yield* host("a", p.types)
+    yield* a.run(Effect.forEach(["1", "2", "3"], (text) => p.add(text, { serialKey, after: hour })))
+    const input = { action: "cancel", serialKey }
+    const { items, time, upTo } = yield* repairPage(a, { ...input, preview: true })
+    yield* repairPage(a, { ...input, previewedAt: time, upTo, only: [items[0].key] })
+    expect(yield* listed(a)).toHaveLength(2)
+  })
+
   story("a hurry ends the delays of retries, and those of delayed tasks only on request", function*({ host }) {
     const p = probe(hourly, (text, attempt) => attempt === 1 && text !== "delayed" ? Effect.fail("down") : Effect.void)
     const a = yield* host("a", p.types)

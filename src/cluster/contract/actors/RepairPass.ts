@@ -60,6 +60,7 @@ export class RepairPass {
   /** The first page of the preview sets these. They leave out what has come later. */
   previewedAt: number | undefined
   private upTo: number | undefined
+  private isFixed = false
   isDone = false
 
   /** A pass with a `rate` repairs what its `preview` has shown. One without is a preview. */
@@ -75,7 +76,7 @@ export class RepairPass {
       preview: rate === undefined,
       previewedAt,
       ...upTo !== undefined && { upTo },
-      ...rate !== undefined && { only },
+      ...this.preview?.isFixed === false && { only },
       cursor,
       limit: Math.min(maxPageSize, Math.ceil(rate ?? Infinity))
     }
@@ -86,7 +87,12 @@ export class RepairPass {
     const { outcomes, preview, rate } = this
     this.previewedAt ??= page.time
     this.upTo ??= page.upTo
-    const fresh = page.items.filter(({ key }) => !outcomes.has(key))
+    this.isFixed = page.isFixed === true
+    const fresh = page.items.filter(({ key }) => !outcomes.has(key)).map((item): RepairItem =>
+      item.outcome === "ready" && preview?.outcomes.get(item.key) === "skipped"
+        ? { ...item, outcome: "skipped", detail: "the preview has skipped it" }
+        : item
+    )
     const isOpen = ({ outcome }: RepairItem) => rate !== undefined && outcome === "ready"
     const items = fresh.filter((item) => !isOpen(item))
     for (const item of items) this.count(item)

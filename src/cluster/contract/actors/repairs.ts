@@ -17,7 +17,7 @@ const shared = {
   preview: optional(Flag),
   /** The `time` of the first page of the preview. What has failed or started later is left out. A repair requires it. */
   previewedAt: optional(Time),
-  /** The keys of the items to repair. The others are only previewed. A cancellation without a `state` goes by `upTo` alone. */
+  /** The keys of the items to repair. The others are only previewed. */
   only: optional(List(Text).check(Schema.isMaxLength(maxRepairsPerPage))),
   cursor: optional(Text),
   limit: optional(
@@ -73,5 +73,12 @@ const RepairItem = Struct({
 export type RepairItem = typeof RepairItem.Type
 
 /** A page may be empty although others follow. `time` is that of the node before it has read the list. */
-export const RepairPage = Struct({ items: List(RepairItem), cursor: NullOr(Text), time: Num, upTo: optional(Num) })
+export const RepairPage = Struct({
+  items: List(RepairItem),
+  cursor: NullOr(Text),
+  time: Num,
+  upTo: optional(Num),
+  /** True if `upTo` alone keeps later items out, so that the repair needs no `only`. */
+  isFixed: optional(Flag)
+})
 export type RepairPage = typeof RepairPage.Type

@@ -43,19 +43,19 @@ export const repairTasks = Effect.fnUntraced(function*(node: Node, by: string, r
     if (letter !== undefined) return Effect.succeed((failedAgainAt(letter[1]) ?? timeOf(letter[1])) <= latest)
     return Effect.map(nextAt, (at) => at !== null)
   }
-  // a task that is given up meanwhile gets another key, and must be cancelled with the others
-  const requestFor = ({ key }: Tasks.Found) => state === undefined ? request : forItem(request, key)
   const items = yield* Effect.forEach(
     yield* Effect.filter(page.found, isIncluded),
     (task) =>
-      Effect.map(repair(node, by, requestFor(task), task), (verdict): RepairItem => ({
+      Effect.map(repair(node, by, forItem(request, task.key), task), (verdict): RepairItem => ({
         ...itemOf(type, task),
         ...verdict
       })),
     // a retry and a cancellation have an order
     { concurrency: action === "hurry" ? 16 : 1 }
   )
-  return { items, cursor: page.cursor, time, ...upTo !== undefined && { upTo } } satisfies RepairPage
+  // a task that is given up meanwhile gets another key, and must be cancelled with the others
+  const bounds = upTo === undefined ? {} : { upTo, isFixed: state === undefined }
+  return { items, cursor: page.cursor, time, ...bounds } satisfies RepairPage
 })
 
 /** Returns the number of the last task that the preview has seen. */
