@@ -30,7 +30,7 @@ import { recordSurvival } from "./deploys/starts.js"
 import { type IncompatibleActor, Refused } from "./errors.js"
 import { type Features, featuresOf } from "./features.js"
 import { Driver, type Listener, lostAfterRounds } from "./hosts/Driver.js"
-import { Lineage, markedCodec } from "./hosts/Lineage.js"
+import { Lineage } from "./hosts/Lineage.js"
 import { Membership, releaseOf } from "./hosts/Membership.js"
 import { joinWithRelays } from "./hosts/Relay.js"
 import { Timelines } from "./hosts/Timelines.js"
@@ -455,12 +455,12 @@ const connect = (parts: Parts, lineage: Lineage, equalLimits: { readonly [option
     const endpoint = yield* joinWithRelays(store.network, driver.peers, {
       node: store.node,
       channel: "durable-actors",
-      codec: markedCodec,
       onDisplaced: parts.onDisplaced,
       equalLimits,
       admitted: timelines.admitted,
       onInquiry: (question) => timelines.answer(question),
-      receive: (from, one) => timelines.receive(from, one) || receive(from, one)
+      receive: (from, one) =>
+        one._tag === "Side" ? timelines.receive(from, one.side) : timelines.isSeparatedFrom(from) || receive(from, one)
     })
     timelines.endpoint = endpoint
     driver.endpoint = lineage.marking(endpoint, (to) => timelines.withholds(to))

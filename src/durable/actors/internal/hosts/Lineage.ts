@@ -4,39 +4,15 @@
  */
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
-import type { Codec } from "../../../../network/Codec.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import { isHost, obstacleOf, rolledBack } from "../../../../protocols/durable-actors/Imports.js"
 import type { Ownership, View } from "../../../../protocols/durable-actors/Rows.js"
 import type { PeerMessage } from "../../../../protocols/durable-actors/Types.js"
-import { peerMessage } from "../rows/records.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import { identityIn } from "../stores/lineage.js"
+import type { Marked } from "./messages.js"
 
 type Message = PeerMessage<Uint8Array>
-
-/** The nodes of a store that was never restored send plain messages. */
-export type Marked = Message | { readonly _tag: "Marked"; readonly identity: number; readonly message: Message }
-
-export const marked = (identity: number, message: Message): Marked =>
-  identity === 0 ? message : { _tag: "Marked", identity, message }
-
-/** No layout of a message has this number. */
-const mark = 255
-
-export const markedCodec: Codec<Marked> = {
-  encode: (one, writer) => {
-    if (one._tag !== "Marked") return peerMessage.codec.encode(one, writer)
-    writer.u8(mark)
-    writer.varint(one.identity)
-    peerMessage.codec.encode(one.message, writer)
-  },
-  decode: (reader) => {
-    if (reader.bytes[reader.offset] !== mark) return peerMessage.codec.decode(reader)
-    reader.u8()
-    return { _tag: "Marked", identity: reader.varint(), message: peerMessage.codec.decode(reader) }
-  }
-}
 
 export class Lineage {
   identity = 0
@@ -83,7 +59,8 @@ export class Lineage {
       ...endpoint,
       reachable: (to) => !isSilent(to) && endpoint.reachable(to),
       send: (to, message) => {
-        if (!isSilent(to)) endpoint.send(to, marked(this.identity, message))
+        const { identity } = this
+        if (!isSilent(to)) endpoint.send(to, identity === 0 ? message : { _tag: "Marked", identity, message })
       }
     }
   }

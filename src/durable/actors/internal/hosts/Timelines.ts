@@ -12,17 +12,17 @@ import { nodeOf } from "../../../../protocols/durable-actors/Types.js"
 import { Guard, type Sight } from "../../../../services/consensus/internal/timelines/Guard.js"
 import { fenced } from "../../../../services/consensus/internal/timelines/messages.js"
 import { isNote } from "../../../../services/consensus/internal/timelines/notes.js"
+import type { Side } from "../../../../services/consensus/internal/timelines/sides.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import { identityIn, note, numberOf } from "../stores/lineage.js"
 import { ActorStoreError, type ActorStoreService, ServerChanged } from "../stores/types.js"
-import type { Marked } from "./Lineage.js"
+import type { Message } from "./messages.js"
 import { hostsIn } from "./notes.js"
-import { messageOf, sideIn } from "./sides.js"
 
 export class Timelines {
   /** The store for all parts of this node. Its calls fail while the node must not use its server. */
   readonly store: ActorStoreService
-  endpoint: Endpoint<Marked> | undefined = undefined
+  endpoint: Endpoint<Message> | undefined = undefined
   /** Called before a promoted standby, which may lack confirmed commits, gets any commit of this node. */
   readonly onPromotion = new Set<() => void>()
   private readonly rules: Guard
@@ -50,7 +50,7 @@ export class Timelines {
       hurry: () => this.look(),
       veto: (server) => bare.services?.serverProblem?.(server),
       tell: (to, side) => {
-        if (this.endpoint?.reachable(to)) this.endpoint.send(to, messageOf(this.identity, side))
+        if (this.endpoint?.reachable(to)) this.endpoint.send(to, { _tag: "Side", side })
       }
     })
     this.admitted = isHost && bare.timelineOf !== undefined ? this.admission.await : undefined
@@ -82,11 +82,8 @@ export class Timelines {
     this.rules.hasJoined = true
   }
 
-  /** Returns true if the protocol must not get the message: it tells a timeline, or may come from another server. */
-  receive(from: NodeId, one: Marked): boolean {
-    const side = sideIn(one)
-    if (side !== undefined && !this.tasks.isStopped) this.rules.receive(from, side)
-    return side !== undefined || this.isSeparatedFrom(from)
+  receive(from: NodeId, side: Side): void {
+    if (!this.tasks.isStopped) this.rules.receive(from, side)
   }
 
   answer(question: string): string | undefined {
@@ -108,7 +105,8 @@ export class Timelines {
     return this.isSeparatedFrom(node) || this.keepsApart || this.rules.awaits(node)
   }
 
-  private isSeparatedFrom(node: NodeId): boolean {
+  /** True if the protocol must not get the messages of a node, because they may come from another server. */
+  isSeparatedFrom(node: NodeId): boolean {
     return this.rules.obstacle !== undefined || this.rules.differsFrom(node)
   }
 

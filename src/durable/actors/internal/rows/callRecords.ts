@@ -1,6 +1,6 @@
-/** The encodings of calls, of their outcomes, and of the messages between nodes that carry them. */
+/** The encodings of calls and of their outcomes. */
 import * as Schema from "effect/Schema"
-import type { Call, PeerMessage } from "../../../../protocols/durable-actors/Types.js"
+import type { Call } from "../../../../protocols/durable-actors/Types.js"
 import type { Holder } from "../../../../services/internal/heldLocks.js"
 import { actor, Key, key, type Layout, layoutsOf, lazy, Trace, Value } from "./layouts.js"
 import { CoordinatorBody, Transacted, TransactionBody } from "./transactions.js"
@@ -244,34 +244,3 @@ export interface Terms {
 }
 
 export type CallWithTerms = Call<Uint8Array> & Terms
-
-const address = { partition: Num, epoch: Num, session: Text, sequence: Num }
-const call = { ...address, floor: Num, after: Num, sentAt: Num, isRetry: Flag, body: Bytes }
-const release = { partition: Num, session: Text, floor: Num }
-
-const terms = { timeout: Num, blocked: UndefinedOr(List(Text)) }
-
-const PlainMessage = Schema.Union([
-  TaggedStruct("Call", call),
-  TaggedStruct("Answer", {
-    ...address,
-    status: Schema.Literals(["Done", "Full", "Forgotten", "Moved"]),
-    outcome: UndefinedOr(Bytes)
-  }),
-  TaggedStruct("Release", release)
-])
-const LaterMessage = Schema.Union([
-  TaggedStruct("Call", { ...call, ...terms }),
-  TaggedStruct("Release", { ...release, answered: List(Schema.Tuple([Num, Num])) })
-])
-const FencedCall = TaggedStruct("Call", {
-  ...call,
-  ...terms,
-  holder: Struct({ service: Text, session: Num, fence: Struct({ revision: Num, open: List(Num) }), replaces: Num })
-})
-
-export const peerMessage = layoutsOf<PeerMessage<Uint8Array>>(
-  // as for `body`
-  { 1: lazy(PlainMessage) as never, 2: lazy(LaterMessage) as never, 3: lazy(FencedCall) as never },
-  (message) => "holder" in message ? 3 : "timeout" in message || "answered" in message ? 2 : 1
-)
