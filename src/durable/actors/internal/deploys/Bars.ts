@@ -9,11 +9,12 @@
 import * as Effect from "effect/Effect"
 import type { Claim, View, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { IncompatibleActor } from "../errors.js"
-import { counter, type Notes, notesIn } from "../hosts/notes.js"
+import { type Notes, notesIn } from "../hosts/notes.js"
 import type { Environment } from "../partition/Environment.js"
 import { hashed } from "../rows/rowKeys.js"
 import { nameOf } from "../schemas/manifests.js"
 import type { Variant } from "../schemas/roles.js"
+import { note } from "../stores/lineage.js"
 import type { Failure } from "./refusals.js"
 
 type V = Uint8Array
@@ -26,7 +27,7 @@ const maxBars = 32
 export const barOf = ({ formats, jobs }: Variant): string => prefix + hashed(JSON.stringify([formats, jobs]))
 
 const rowOf = (key: string, value?: number): Write<V> =>
-  value === undefined ? { table: "members", key, value } : counter(key, value)
+  value === undefined ? { table: "members", key, value } : note(key, value)
 
 /** Returns the writes that add bars. Their values are above all others, so they tell a new bar from an earlier one. */
 const writesOf = (keys: ReadonlyArray<string>, notes: Notes): ReadonlyArray<Write<V>> => {

@@ -9,13 +9,14 @@ import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedSt
 import * as Durations from "../../../../time/Durations.js"
 import { removeDeadLetter } from "../calls/inspection.js"
 import { Refused } from "../errors.js"
-import { counter, hostsIn, notesIn } from "../hosts/Membership.js"
+import { hostsIn, notesIn } from "../hosts/Membership.js"
 import type { Node } from "../node.js"
 import { findReminder, isByName } from "../reminders/handles.js"
 import * as records from "../rows/records.js"
 import { keptPrefix } from "../rows/rowKeys.js"
 import type { ActorType, Format } from "../schemas/ActorType.js"
 import { canRead, jsonIn, stateKindOf } from "../schemas/manifests.js"
+import { note } from "../stores/lineage.js"
 import { messageIn, partIn, readable, rowsOf, storedMessages, tableOf } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
 import { progressKey } from "./Conversion.js"
@@ -193,7 +194,7 @@ export const migrationStatus = (
     }
     const request = notesIn(view).get(requestKey(type))
     if (request === undefined && obstacles.length === 0) {
-      if (begins) yield* store.coordinate([counter(requestKey(type), membership.stamp())], [])
+      if (begins) yield* store.coordinate([note(requestKey(type), membership.stamp())], [])
       else obstacles.push("DurableActors.migrate has not been called under these Schemas")
     }
     const keys = view.partitions.map((

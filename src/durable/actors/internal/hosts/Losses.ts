@@ -9,7 +9,8 @@ import { isHost } from "../../../../protocols/durable-actors/Imports.js"
 import type { Claim, Write } from "../../../../protocols/durable-actors/Rows.js"
 import type { State } from "../../../../protocols/durable-actors/Types.js"
 import type { Tasks } from "../runtime/Tasks.js"
-import { counter, type Notes } from "./notes.js"
+import { note } from "../stores/lineage.js"
+import type { Notes } from "./notes.js"
 
 const key = "#lost"
 /** A host deletes the row when it has seen no further loss for this time. The crash markers last as long. */
@@ -36,7 +37,7 @@ export class Losses {
     const lost = claims.filter(({ partition }) => isHost(routes[partition]!.owner) && routes[partition]!.owner !== id)
     for (const { partition } of lost) this.orphans.add(partition)
     // each loss writes another value, from which the others learn that the time begins again
-    if (lost[0] !== undefined) return [counter(key, lost[0].epoch * routes.length + lost[0].partition)]
+    if (lost[0] !== undefined) return [note(key, lost[0].epoch * routes.length + lost[0].partition)]
     const isOver = this.seen !== undefined && this.tasks.now() - this.seen.at >= lifetimeMillis
     return isOver ? [{ table: "members", key, value: undefined }] : []
   }

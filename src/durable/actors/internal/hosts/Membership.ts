@@ -8,10 +8,10 @@ import { nodeOf, type Owned, type State, type Stored } from "../../../../protoco
 import { stored } from "../rows/records.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import type { TimeOfDay } from "../runtime/TimeOfDay.js"
-import { identityKey } from "../stores/lineage.js"
-import { counter, type Host, hostsIn, notesIn } from "./notes.js"
+import { identityKey, note } from "../stores/lineage.js"
+import { type Host, hostsIn, notesIn } from "./notes.js"
 
-export { counter, type Host, hostsIn, notesIn }
+export { type Host, hostsIn, notesIn }
 
 type V = Uint8Array
 
@@ -104,9 +104,9 @@ export class Membership {
   writes({ owned }: State<V>): ReadonlyArray<Write<V>> {
     const stale = [...this.notes.keys()].filter(this.observer.isStale)
     const writes = stale.map((key): Write<V> => ({ table: "members", key, value: undefined }))
-    if (this.dueFormat !== undefined) writes.push(counter(formatKey, this.dueFormat))
+    if (this.dueFormat !== undefined) writes.push(note(formatKey, this.dueFormat))
     const latest = owned.reduce((most, one) => Math.max(most, one === undefined ? 0 : soonForgotten(one)), 0)
-    if (latest > this.stamp()) writes.push(counter("#caughtUp", 2 * (latest + 1) - this.time.now()))
+    if (latest > this.stamp()) writes.push(note("#caughtUp", 2 * (latest + 1) - this.time.now()))
     return writes
   }
 

@@ -15,13 +15,13 @@ import type { Shutdown } from "../runtime/Shutdown.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import type { Settings } from "../settings.js"
 import { writesOf } from "../stores/arguments.js"
+import { note } from "../stores/lineage.js"
 import type { ActorStoreService } from "../stores/types.js"
 import type { Declarations } from "./CronHosts.js"
 import type { Lineage } from "./Lineage.js"
 import { Load } from "./Load.js"
 import { Losses } from "./Losses.js"
 import type { Membership } from "./Membership.js"
-import { counter } from "./notes.js"
 import type { Releases } from "./Standby.js"
 import type { Timelines } from "./Timelines.js"
 
@@ -173,7 +173,7 @@ export class StoreLink {
     for (const write of [...writes, ...added]) all.set(write.key, write)
     const lease = this.env.tenant?.beginRound()
     for (const key of lease?.deleted ?? []) all.set(key, { table: "members", key, value: undefined })
-    if (lease?.written !== undefined) all.set(lease.written, counter(lease.written, 1))
+    if (lease?.written !== undefined) all.set(lease.written, note(lease.written, 1))
     const since = this.roundBeganAt
     this.roundBeganAt = tasks.now()
     this.runningRounds++

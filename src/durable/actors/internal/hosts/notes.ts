@@ -16,6 +16,7 @@ import type { Candidate } from "../../../../protocols/placement/Cuts.js"
 import { hash } from "../../../../protocols/placement/Placement.js"
 import { stored } from "../rows/records.js"
 import { sweepTripwirePrefix, tripwirePrefix } from "../rows/rowKeys.js"
+import { note } from "../stores/lineage.js"
 
 type V = Uint8Array
 
@@ -36,12 +37,6 @@ const prefix = "#host/"
 
 /** Returns a short name for one lifetime of a host. */
 const tagOf = (id: string): string => `${Number.parseInt(id).toString(36)}.${hash(id).toString(36)}`
-
-export const counter = (key: string, value: number): Write<V> => ({
-  table: "members",
-  key,
-  value: stored.encode({ _tag: "Counter", value })
-})
 
 const decoded = new WeakMap<V, ReturnType<typeof stored.decode>>()
 
@@ -104,7 +99,7 @@ export const corrections = (found: Notes, own: Notes, others: ReadonlyArray<Host
     !own.has(key) && !tags.has(key.split("/")[1]!)
   )
   return [
-    ...[...own].filter(([key, value]) => found.get(key) !== value).map(([key, value]) => counter(key, value)),
+    ...[...own].filter(([key, value]) => found.get(key) !== value).map(([key, value]) => note(key, value)),
     ...stale.map((key): Write<V> => ({ table: "members", key, value: undefined }))
   ]
 }

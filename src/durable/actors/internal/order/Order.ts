@@ -21,10 +21,10 @@ import { hasSender, kindOfName, maxPassedBy, namedSuffix, orderPrefix, standingO
 import { isResult, senderIn } from "../rows/origins.js"
 import { type DeadLetterRow, type OrderNote, orderRow } from "../rows/records.js"
 import { actorKey, addressOf } from "../rows/rowKeys.js"
-import { nameOf } from "../runtime/Waits.js"
 import { isOfTask } from "../schemas/manifests.js"
 import type { Draft } from "../step/Draft.js"
 import type { Input } from "../step/Input.js"
+import { describeActor } from "../step/Outbox.js"
 import type { Restored, RestoredPart } from "../step/prepared.js"
 import type { Subject } from "../step/Subject.js"
 import { namedSenderOf, withdrawnBy } from "./names.js"
@@ -38,11 +38,6 @@ const isSharedSender = ({ env }: Epoch, sender: string): boolean => {
   return type !== undefined && (isOfTask(type.manifest) || isCronTask({ id, type }))
 }
 
-const nameOfKey = (key: string): string => {
-  const { id, type } = addressOf(key)
-  return nameOf(type, id)
-}
-
 /** A dead letter that was passed before its type became strict has no order left to keep. */
 const keepsOrder = (epoch: Epoch, { isRetried, passedBy, sender }: OrderNote): boolean =>
   !isRetried && passedBy.length === 0 && kindOfName(sender) === undefined && !isSharedSender(epoch, sender)
@@ -51,7 +46,7 @@ const keepsOrder = (epoch: Epoch, { isRetried, passedBy, sender }: OrderNote): b
 const withdrawalOf = ({ passedBy, receiver, sender, tag }: OrderNote): string | undefined => {
   const kind = kindOfName(sender)
   if (kind === undefined || passedBy.length === 0) return undefined
-  return `${nameOfKey(receiver)} has cancelled or replaced the ${kind} behind ${tag} when it handled ${
+  return `${describeActor(receiver)} has cancelled or replaced the ${kind} behind ${tag} when it handled ${
     passedBy.join(", ")
   }`
 }
@@ -120,10 +115,10 @@ export class Order implements Feature {
     const holds = (note: OrderNote) => notes.isOnItsWay(note) || (type.isStrict && keepsOrder(epoch, note))
     const first = own === undefined ? notes.ofPair(key, sender).find(holds) : undefined
     if (first === undefined) return undefined
-    const earlier = `an earlier ${first.tag} of ${nameOfKey(sender)}`
+    const earlier = `an earlier ${first.tag} of ${describeActor(sender)}`
     return first.isRetried
       ? `it must not overtake ${earlier}, which an operator has retried`
-      : `${nameOfKey(key)} has strict order, and ${earlier} is a dead letter; retry or discard ` +
+      : `${describeActor(key)} has strict order, and ${earlier} is a dead letter; retry or discard ` +
         `${epoch.partition}/${first.letter}`
   }
 
@@ -176,7 +171,7 @@ export class Order implements Feature {
   private turnsBack(actor: Actor, item: MailboxItem, own: OrderNote): boolean {
     const older = own.isForced ? undefined : this.holderOf(actor.epoch, actor.type, own)
     if (older === undefined) return false
-    const earlier = `an earlier ${older.tag} of ${nameOfKey(own.sender)}`
+    const earlier = `an earlier ${older.tag} of ${describeActor(own.sender)}`
     item.giveUp(actor, `its retry has not run, because ${actor.name} has strict order, and ${earlier} is a dead letter`)
     return true
   }
@@ -290,7 +285,7 @@ export class Order implements Feature {
     if (key.endsWith(namedSuffix)) {
       const reason = (own?.letter === key ? withdrawalOf(own) : undefined) ??
         `${
-          nameOfKey(receiver)
+          describeActor(receiver)
         } may have cancelled or replaced ${letter.message.tag}, which has no complete record of that`
       return needsForce ? `${reason}. Discard it, or retry it with force to run it all the same` : undefined
     }
@@ -306,8 +301,8 @@ export class Order implements Feature {
       ...isRunning ? [admitted.item.message!.tag] : [],
       ...sender !== undefined && prepared?.sender === sender ? [prepared.tag] : []
     ]
-    const subject = `${letter.message.tag} for ${nameOfKey(receiver)}`
-    const from = sender === undefined ? "its sender" : nameOfKey(sender)
+    const subject = `${letter.message.tag} for ${describeActor(receiver)}`
+    const from = sender === undefined ? "its sender" : describeActor(sender)
     const command = printedCommand("synod actors retry", [`${epoch.partition}/${key}`], { force: true })
     const advice = `Discard the dead letter ${epoch.partition}/${key}, or run it out of order with ` +
       `\`${command}\` or the option \`force\` of \`resend\``

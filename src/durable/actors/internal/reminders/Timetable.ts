@@ -5,6 +5,7 @@ import type { Cursor, DueRows } from "../partition/DueRows.js"
 import type { Epoch } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import { endOf, endOfTimes, ordered, prefixOfReminder, timeOfReminder } from "../rows/rowKeys.js"
+import { readable } from "../stores/listings.js"
 import type { Due } from "./ReminderItem.js"
 import { skewMillis } from "./schedules.js"
 
@@ -55,7 +56,7 @@ export class Timetable {
       now: () => epoch.pauses.holdsAll ? never : epoch.env.time.now(),
       timeOf: timeOfReminder,
       boundOf: (time) => prefix + ordered(time),
-      ownerOf: ([, value]) => readable(value)?.id,
+      ownerOf: ([, value]) => rowIn(value)?.id,
       onDue: ([key, value], onEnd) => {
         let row: records.ReminderRow
         try {
@@ -103,7 +104,7 @@ export class Timetable {
           }
         }
         for (const [key, value] of page!.rows) {
-          const row = readable(value)
+          const row = rowIn(value)
           if (row === undefined || !((row.scheduledAt ?? -Infinity) > time.now() + skewMillis)) continue
           left++
           this.offer({ key, row, bytes: value.length, isDue: false, onEnd })
@@ -115,10 +116,4 @@ export class Timetable {
 }
 
 /** A row that cannot be read becomes a dead letter when it is due. */
-const readable = (value: Uint8Array): records.ReminderRow | undefined => {
-  try {
-    return records.reminderRow.decode(value)
-  } catch {
-    return undefined
-  }
-}
+const rowIn = (value: Uint8Array) => readable(() => records.reminderRow.decode(value))[0]

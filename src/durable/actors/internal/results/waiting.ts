@@ -5,6 +5,7 @@ import { isResultOfJob } from "../reminders/retries.js"
 import { isResult, jobMarkIn, jobMarkOf } from "../rows/origins.js"
 import * as records from "../rows/records.js"
 import type { Draft } from "../step/Draft.js"
+import { readable } from "../stores/listings.js"
 
 /** Returns the unanswered sends of a partition, as far as they may go to that partition itself. Some are not committed yet. */
 function* sendsWithin({ actor: { epoch } }: Draft): Iterable<Pending<Uint8Array>> {
@@ -16,13 +17,9 @@ function* sendsWithin({ actor: { epoch } }: Draft): Iterable<Pending<Uint8Array>
   }
 }
 
-const originIn = (body: Uint8Array): string | undefined => {
-  try {
-    return (records.body.decode(body) as records.BodyOf<"Message">).origin // a send is one
-  } catch {
-    return undefined // a later version has written it, and it becomes a dead letter here
-  }
-}
+/** A body that a later version has written has none, and becomes a dead letter here. */
+const originIn = (body: Uint8Array): string | undefined =>
+  readable(() => (records.body.decode(body) as records.BodyOf<"Message">).origin)[0] // a send is one
 
 /** True if the result of a job with this escaped name is in the actor's outbox, or has crashed and waits as a reminder. */
 export const hasWaitingResult = (draft: Draft, name: string): boolean => {
