@@ -108,7 +108,6 @@ export class WorkflowMetrics {
 const nodes = new WeakMap<Environment, Map<string, WorkflowMetrics>>()
 
 export const metricsOf = (env: Environment, workflow: string): WorkflowMetrics => {
-  const byWorkflow = nodes.get(env) ?? new Map<string, WorkflowMetrics>()
-  nodes.set(env, byWorkflow)
+  const byWorkflow = nodes.getOrInsertComputed(env, () => new Map())
   return bounded(byWorkflow, workflow, (label) => new WorkflowMetrics(env.store.node, label))
 }

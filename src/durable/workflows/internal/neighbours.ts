@@ -27,10 +27,9 @@ export const stateHere = ({ key, node, partition }: Target): State | undefined =
 /** The end of the epoch also calls the listener. Returns how to remove it. */
 const listen = (epoch: Epoch, actorId: string, listener: Listener): () => void => {
   const { tasks } = epoch.env
-  const ofNode = listeners.get(tasks) ?? new Map<string, Set<Listener>>()
+  const ofNode = listeners.getOrInsertComputed(tasks, () => new Map())
   const all = ofNode.getOrInsertComputed(actorId, () => new Set())
   const onClose = (): void => listener()
-  listeners.set(tasks, ofNode)
   all.add(listener)
   epoch.onClose.add(onClose)
   return () => {

@@ -91,8 +91,7 @@ export class RowCodec {
     const stored = this.valueIn(row)
     const { carried, map } = this.load(stored)
     if (carried !== undefined) {
-      if (!this.carried.has(sortKey)) this.carried.set(sortKey, carried)
-      this.carried.get(sortKey)!.mark(map)
+      this.carried.getOrInsert(sortKey, carried).mark(map)
       this.sources.set(stored.format, carried)
     }
     return entryOf(map)

@@ -41,11 +41,7 @@ const tagOf = (id: string): string => `${Number.parseInt(id).toString(36)}.${has
 const decoded = new WeakMap<V, ReturnType<typeof stored.decode>>()
 
 /** Several parts of a node read each view, and an idle store returns the same values again. */
-const rowIn = (value: V) => {
-  let row = decoded.get(value)
-  if (row === undefined) decoded.set(value, row = stored.decode(value))
-  return row
-}
+const rowIn = (value: V) => decoded.getOrInsertComputed(value, stored.decode)
 
 /** Returns the shared numbers. */
 export const notesIn = ({ members }: View<V>): Notes =>

@@ -74,9 +74,7 @@ export class Places<A extends Placed> {
     const jobClass = this.classOf(job.className)
     // the end of a delay is no step, so a node that rests would not see the backlog
     if (jobClass.waiting.size === 0) this.env.ticker.rouse()
-    const ring = jobClass.waiting.get(job.line) ?? new Ring<A>()
-    ring.push(job)
-    jobClass.waiting.set(job.line, ring)
+    jobClass.waiting.getOrInsertComputed(job.line, () => new Ring<A>()).push(job)
   }
 
   /** Removes the waiting jobs of a line that are not wanted. */

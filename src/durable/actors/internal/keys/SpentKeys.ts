@@ -42,9 +42,7 @@ export class SpentKeys {
     const most = Math.min(256, maxStepBytes / 64)
     while ((waiting.peek()?.at ?? Infinity) <= now) {
       const { hash, partition } = waiting.shift()!
-      const rows = due.get(partition) ?? []
-      due.set(partition, rows)
-      if (rows.push(hash) >= most) break
+      if (due.getOrInsert(partition, []).push(hash) >= most) break
     }
     for (const [partition, rows] of due) {
       tasks.run(this.caller.call({ partition, body: records.body.encode({ _tag: "Forget", rows }), timeout }))

@@ -54,7 +54,7 @@ export const isSameMessage = (
   const whole = digestIn(own, own.root, bytes)
   if (areEqual(whole, digest)) return true
   if (format === undefined || !areEqual(whole.subarray(0, tagBytes), digest.subarray(0, tagBytes))) return false
-  const other = otherIn(type, own, format)
+  const other = own.others.getOrInsertComputed(format, () => otherOf(type, own, format))
   if (other === undefined) return true
   const translated = Result.getOrUndefined(Result.try(() => other.translate(bytes)))
   if (translated === undefined) return false
@@ -153,11 +153,6 @@ const partsOf = (root: Described): ReadonlyArray<Described> => {
   const found = new Set([root])
   for (const { shape } of found) mapShape(shape, (part) => found.add(part))
   return [...found]
-}
-
-const otherIn = (type: ActorType, own: Own, format: Format): Other | undefined => {
-  if (!own.others.has(format)) own.others.set(format, otherOf(type, own, format))
-  return own.others.get(format)
 }
 
 /** Returns `undefined` if the messages of the two releases cannot be compared. */

@@ -146,8 +146,7 @@ export class DueRows {
       const wait = cursor.refresh(now)
       rest = Math.min(rest, wait)
       if (wait > 0 && cursor.unfinishedBytes === 0) continue
-      const group = groups.get(cursor.timeline.group) ?? { bytes: 0, due: [] }
-      groups.set(cursor.timeline.group, group)
+      const group = groups.getOrInsert(cursor.timeline.group, { bytes: 0, due: [] })
       group.bytes += cursor.unfinishedBytes
       if (wait <= 0) group.due.push(cursor)
     }

@@ -72,8 +72,7 @@ export class Trials {
       this.healthy.set(suspect, proceed)
       return
     }
-    const rank = rankOf(evidence)
-    this.ranks.set(rank, (this.ranks.get(rank) ?? new Map()).set(suspect, proceed))
+    this.ranks.getOrInsertComputed(rankOf(evidence), () => new Map()).set(suspect, proceed)
     this.asked++
   }
 

@@ -36,10 +36,7 @@ export const noteDelivery = (epoch: Epoch): void => {
 }
 
 const pause = (epoch: Epoch, millis: number): Effect.Effect<void> =>
-  epoch.env.tasks.mode.pause(millis, () => {
-    if (!deliveries.has(epoch)) deliveries.set(epoch, new Microtask.Latch())
-    return deliveries.get(epoch)!.await
-  })
+  epoch.env.tasks.mode.pause(millis, () => deliveries.getOrInsertComputed(epoch, () => new Microtask.Latch()).await)
 
 /** Waits until the steps so far are durable, and the store has confirmed the epoch. */
 const commit = (epoch: Epoch): Effect.Effect<void, Refused> =>

@@ -92,8 +92,7 @@ export class Workers {
   }
 
   private loopOf(queue: Target, maxAttempts: number): Loop {
-    const loops = this.loops.get(queue.node) ?? new Map<string, Loop>()
-    this.loops.set(queue.node, loops)
+    const loops = this.loops.getOrInsertComputed(queue.node, () => new Map())
     if (loops.size > maxLoops) loops.clear()
     return loops.getOrInsertComputed(`${maxAttempts} ${queue.id}`, () => new Loop(queue, maxAttempts))
   }
