@@ -25,8 +25,6 @@ export type Notes = ReadonlyMap<string, number>
 /** A host serves, waits or leaves. */
 export interface Host extends Candidate {
   readonly beat: number
-  /** Whether it is new or has withdrawn. */
-  readonly isWaiting: boolean
   readonly isLeaving: boolean
   readonly address: Address | undefined
   /** True if its commits or reads keep failing, so that it could not take over the actors of another host. */
@@ -56,8 +54,7 @@ export const hostsIn = (view: View<V>, notes = notesIn(view)): ReadonlyArray<Hos
   for (const { beat, id, isLeaving } of rows.filter((row) => row._tag === "Member")) {
     const tag = tagOf(id)
     const rank = notes.get(prefix + tag)
-    const isWaiting = isLeaving && rank !== undefined
-    const role = { isServing: !isLeaving, isWaiting, isLeaving: isLeaving && !isWaiting }
+    const role = { isServing: !isLeaving, isLeaving: isLeaving && rank === undefined }
     const isFailing = notes.has(`${prefix}${tag}/failing`)
     hosts.set(tag, { id, beat, ...role, rank: rank ?? 0, cuts: [], address: undefined, isFailing })
   }

@@ -12,8 +12,8 @@ import { mustStore } from "./unchangedStates.js"
 export interface Change {
   /** The next state as it is encoded and decoded, unless it is the present one. */
   readonly next?: readonly [Value, unknown] | undefined
-  /** What the row gets, without and with the carried fields. Otherwise the stored state stays. */
-  readonly stored?: { readonly own: Value; readonly value: Value; readonly carried: Carried | undefined } | undefined
+  /** What the row gets, with the carried fields. Otherwise the stored state stays. */
+  readonly stored?: { readonly value: Value; readonly carried: Carried | undefined } | undefined
 }
 
 export const unchanged: Change = {}
@@ -115,7 +115,7 @@ export class State {
   }
 
   private storing(own: Value, carried: Carried | undefined): NonNullable<Change["stored"]> {
-    return { own, value: carried?.addTo(own) ?? own, carried }
+    return { value: carried?.addTo(own) ?? own, carried }
   }
 
   /** Continues with the change of a step that has been submitted. */
