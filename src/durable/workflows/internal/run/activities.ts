@@ -25,7 +25,7 @@ import {
 import { clockPrefix, entryOf, isSleep, keys, type Turn } from "../execution/data.js"
 import { type AnyExit, defectExit, encodeValue, exitOf, failureText, isSuccess, textOfExit } from "../exits.js"
 import { intercept } from "../finalizers.js"
-import { originOf } from "./calls.js"
+import { originOfActivity } from "./calls.js"
 import type { Result } from "./History.js"
 import { holds } from "./holding.js"
 import { instanceWithin, isolated } from "./isolation.js"
@@ -155,9 +155,7 @@ const perform = (
     // another branch may have got leave for the same name
     if (run.isUnderWay(key) || run.history.results.has(key) || run.isAbandoned) return Effect.succeed("taken")
     const instance = instanceWithin(run.setup.instance, run.idOf(use))
-    const origin = originOf(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)), ({ once }) => {
-      if (once !== undefined) run.assertOwnName(use, running)
-    })
+    const origin = originOfActivity(run, { name, attempt, turn }, (stop) => nested(scene, run.halt(stop)), key)
     const isNap = isSleep(key) && (within === undefined || within.name.startsWith(rateLimiterPrefix))
     const firstStart = within?.firstStart ?? run.history.firstStarts.get(key) ?? Infinity
     run.starts.onBegin(key)

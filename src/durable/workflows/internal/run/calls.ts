@@ -50,8 +50,8 @@ const record = (run: Run, { attempt, name, turn }: Caller, types: ReadonlyArray<
     return run.record(entryOf("calls", { name, number, value, turn: attempt === 1 ? turn : null }))
   })
 
-/** `halt` ends the run from within the caller. `check` throws if it may not make a call. */
-export const originOf = (run: Run, caller: Caller, halt: Halt, check: (options: CallOptions) => void): Origin => {
+/** `check` throws if the caller may not make a call. */
+const originOf = (run: Run, caller: Caller, halt: Halt, check: (options: CallOptions) => void): Origin => {
   const { name } = caller
   const { history, setup: { incarnation, link, origin: { actorKey, epoch, job }, place } } = run
   let isKept = false
@@ -84,6 +84,13 @@ export const originOf = (run: Run, caller: Caller, halt: Halt, check: (options: 
   origin.rounds = run.uses.rounds
   return origin
 }
+
+/** `halt` ends the run from within the activity. `key` is that of its attempt. */
+export const originOfActivity = (run: Run, caller: Caller, halt: Halt, key: string): Origin =>
+  originOf(run, caller, halt, ({ once }) => {
+    const running = run.running.get(key)
+    if (once !== undefined) run.assertOwnName(running?.use, running)
+  })
 
 /** Of the body, only the compensations may call. */
 export const originOfBody = (run: Run): Origin =>
