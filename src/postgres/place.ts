@@ -21,7 +21,7 @@ export const Place = Schema.Struct({
   system: Schema.NullOr(Schema.String),
   timeline: Schema.NullOr(Schema.Number),
   directory: Schema.NullOr(Schema.String),
-  /** The addresses in the settings of its nodes, the latest first. */
+  /** The addresses in the settings of its nodes since the server has last moved, the latest first. */
   addresses: Schema.Array(Schema.String)
 })
 export type Place = typeof Place.Type
@@ -130,8 +130,16 @@ export const pollMillis = 250
 const maxAddresses = 16
 
 /** Returns the place to record. `last` has what this role cannot read, and is undefined for a copy or a new store. */
-export const placeOf = ({ address, oids, server }: Site, last: Place | undefined): Place => {
-  const known = last?.addresses ?? []
+export const placeOf = (
+  { address, oids, server }: Site,
+  last: Place | undefined,
+  accepted: ReadonlyArray<Run>
+): Place => {
+  const former = last?.addresses ?? []
+  // a server that has started anew at a new address has moved, and a copy may take its former one
+  const hasMoved = server !== undefined && address !== null && !former.includes(address) && accepted.length > 0 &&
+    accepted.every(({ started }) => started !== server.started)
+  const known = hasMoved ? [] : former
   const timeline = server?.timeline ?? last?.timeline ?? null
   return {
     oids,

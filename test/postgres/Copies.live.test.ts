@@ -121,6 +121,16 @@ describe.skipIf(binaries() === undefined)("a store in PostgreSQL", { concurrent:
     expect(yield* pauseAt(copy)).toBe("replay")
   })
 
+  story("pauses on a copy at an address that its source has left", function*() {
+    const source = yield* blank
+    const former = yield* address(source.port)
+    yield* pauseAt(former)
+    yield* restartCleanly(source)
+    expect(yield* pauseAt(source)).toBe(false)
+    former.leadTo((yield* serverOf({ copyOf: source })).port)
+    expect(yield* pauseAt(former)).toBe("replay")
+  })
+
   story("pauses on another branch at Neon, and not after a restart of its own", function*() {
     const source = yield* blank
     const branchTo = (id: string) => psql(source, `ALTER ROLE bank SET neon.timeline_id = '${id}'`)

@@ -64,8 +64,8 @@ const examine = Effect.fnUntraced(function*(sql: SqlClient, schema: string) {
     stored,
     hasNodes,
     copy: last && copyAt(last.place, site, accepted),
-    continued: { place: placeOf(site, last?.place), copiedAt },
-    copied: { place: placeOf(site, undefined), copiedAt: Math.max(now, copiedAt + 1) }
+    continued: { place: placeOf(site, last?.place, accepted), copiedAt },
+    copied: { place: placeOf(site, undefined, accepted), copiedAt: Math.max(now, copiedAt + 1) }
   }
 })
 

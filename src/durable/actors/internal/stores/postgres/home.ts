@@ -119,7 +119,7 @@ const examine = (sql: SqlClient, layout: Layout, extensions: ReadonlyArray<Layou
     }
     const last = recorded ?? former
     const copy = copyAt(last, site, accepted)
-    const place = placeOf(site, copy === undefined ? last : undefined)
+    const place = placeOf(site, copy === undefined ? last : undefined, accepted)
     const isDue = needsComment || copy !== undefined || JSON.stringify(place) !== JSON.stringify(recorded)
     const awaitsHosts = copy?.isPhysical === true && members.some(([key]) => !isNote(key))
     return { awaitsHosts, copy, hasMoved, home, isDue, members, needsComment, place, stale }
