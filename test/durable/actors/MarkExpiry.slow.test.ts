@@ -1,10 +1,10 @@
 /** An operator sees how many marks a store has, and removes the old ones. A purge reads only the keys of its actor. */
 import { Clock, Effect, Schedule } from "effect"
 import { DurableActor, DurableActors } from "synod"
-import { counter } from "synod/durable/actors/internal/hosts/notes"
 import { shortNameOf } from "synod/durable/actors/internal/keys/rowNames"
 import { actorRow, keyRow } from "synod/durable/actors/internal/rows/records"
 import { allRows } from "synod/durable/actors/internal/runtime/Reads"
+import { note } from "synod/durable/actors/internal/stores/lineage"
 import { expect } from "vitest"
 import * as office from "../workflows/office.js"
 import { operatorAt } from "./operations/operator.js"
@@ -52,7 +52,7 @@ const makeFormer = function*(store) {
   for (const [key, value] of yield* allRows(store, "actors", 0, { after: "%p/", before: "%p0" })) {
     writes.push({ table: "actors", key, value: actorRow.encode({ ...actorRow.decode(value), markedAt: undefined }) })
   }
-  const [{ epoch }] = (yield* store.coordinate([counter("#format", 3)], [])).partitions
+  const [{ epoch }] = (yield* store.coordinate([note("#format", 3)], [])).partitions
   expect(yield* store.commit([{ partition: 0, epoch, sequence: 1e6, writes }])).toEqual(["Committed"])
 }
 

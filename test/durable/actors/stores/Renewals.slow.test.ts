@@ -1,8 +1,9 @@
 import { Clock, Effect, Layer } from "effect"
 import { ActorStore, DurableActors, Network } from "synod"
 import { ActorNode } from "synod/durable"
-import { counter, hostsIn, notesIn } from "synod/durable/actors/internal/hosts/notes"
+import { hostsIn, notesIn } from "synod/durable/actors/internal/hosts/notes"
 import { stored } from "synod/durable/actors/internal/rows/records"
+import { note } from "synod/durable/actors/internal/stores/lineage"
 import { Nodes } from "synod/testing"
 import { expect } from "vitest"
 import { inSoak, scaled, sized } from "../../../scale.js"
@@ -112,7 +113,7 @@ story("a renewal answers with all that was written before it", function*({ clust
   })
   yield* cluster.slow([leader], [follower], 100, { oneWay: true })
   for (let round = 1; round <= sized(4, 10); round++) {
-    yield* Effect.delay(write(leader, counter("#round", round)), 730)
+    yield* Effect.delay(write(leader, note("#round", round)), 730)
     expect(notesIn(yield* write(follower, member(yield* Clock.currentTimeMillis))).get("#round")).toBe(round)
   }
 })
