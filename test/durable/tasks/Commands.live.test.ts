@@ -124,7 +124,7 @@ it("purges all tasks of a kind, and no actor whose id is a number", async () => 
   await run(Effect.forEach(range(40), (i) => p.add("x", { key: `k${i}`, ...later })))
   await actors(`ask Account 3 Deposit {"amount":5}`)
   expect(refusal(await actors("task purge Account --yes"))).toMatch(/no task "Account"/)
-  expect(refusal(await actors("task purge Probe"))).toMatch(/--yes/)
+  expect(refusal(await actors("task purge Probe"))).toMatch(/Probe, now 40, .*--yes/)
   expect((await actors("task purge Probe --yes")).stdout).toMatch(/are erased/)
   expect((await actors("list Probe")).stdout).toBe("")
 })

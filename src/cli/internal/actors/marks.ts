@@ -60,7 +60,9 @@ export const expireMarks = remote(
       const total = yield* allBatches((cursor) => api.call("expireMarks", { before, undated, cursor }), onBatch).pipe(
         Effect.ensuring(Effect.sync(status.done)),
         Effect.onError(() =>
-          Effect.sync(() => Output.printNote(`Marks removed so far: at least ${removed}. Repeat the command to go on.`))
+          Effect.sync(() => {
+            if (removed > 0) Output.printNote(`Marks removed so far: at least ${removed}. Repeat the command to go on.`)
+          })
         )
       )
       report(json, total, linesOf(total))

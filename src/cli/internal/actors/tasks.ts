@@ -131,19 +131,23 @@ const list = remote(
     )
 )
 
+const countsOf = Effect.fnUntraced(function*(api: Api, filter: Input<"taskCounts">) {
+  let sums: ReadonlyArray<TaskCount> = []
+  let cursor: string | undefined
+  do {
+    const page = yield* api.call("taskCounts", { ...filter, cursor })
+    sums = joinCounts([...sums, ...page.items])
+    cursor = page.cursor ?? undefined
+  } while (cursor !== undefined)
+  return sums
+})
+
 const count = remote(
   "count the tasks in each state, of one kind or of all",
   { type: name.pipe(Options.withDefault(undefined)), serialKey },
   (api, given) =>
     Effect.gen(function*() {
-      let sums: ReadonlyArray<TaskCount> = []
-      let cursor: string | undefined
-      do {
-        const page = yield* api.call("taskCounts", { ...given, cursor })
-        sums = joinCounts([...sums, ...page.items])
-        cursor = page.cursor ?? undefined
-      } while (cursor !== undefined)
-
+      const sums = yield* countsOf(api, given)
       const headings = ["TASK", ...taskStates.map((one) => one.toUpperCase())]
       const rows = sums.map(({ counts, type }) => [word(type), ...taskStates.map((one) => counts[one])])
       if (given.json) { for (const sum of sums) report(true, sum, []) }
@@ -204,8 +208,11 @@ const purge = remote(
   (api, { json, name, yes }) =>
     Effect.gen(function*() {
       if (!yes) {
+        // only a kind that the node has can be counted
+        const [sum] = (yield* declaredTasks(api)).includes(name) ? yield* countsOf(api, { type: name }) : []
+        const total = sum && `, now ${taskStates.reduce((all, one) => all + sum.counts[one], 0)},`
         return yield* new BadInput({
-          message: `a purge of all tasks ${word(name)} cannot be undone; confirm it with --yes`
+          message: `a purge of all tasks ${word(name)}${total ?? ""} cannot be undone; confirm it with --yes`
         })
       }
       const { changed } = yield* api.call("purgeTasks", { type: name })

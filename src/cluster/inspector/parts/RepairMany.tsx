@@ -140,9 +140,8 @@ const Reached = ({ action, isDone, tally, total }: Progress & { action: Action }
     ? (
       <p role="status">
         <strong>Done: {left === 0 ? "none is" : `${number(left)} may be`} left to {action}.</strong> Of the{" "}
-        {number(total)} in the preview, this attempt has {done} {number(repaired)}. An earlier one has {done} the other
-        {" "}
-        {number(gone)}, or they no longer match.
+        {number(total)} in the preview, this attempt has {done} {number(repaired)}. The other {number(gone)}{" "}
+        no longer match, or an earlier attempt has {done} them.
       </p>
     )
     : (

@@ -78,7 +78,8 @@ export const obstacleOf = (
     const hint = waiting.isMember
       ? `: this node has a new disk, and the cluster already runs. ${ofNewMember}; ${compare}`
       : answering.length > 0 && answering.every(isUnadmitted)
-      ? ", but no member that answers has data. If all disks are lost, restore a backup with `synod admin restore`"
+      ? ", but no member that answers has data. If all disks are lost, restore a backup with `synod admin restore`. " +
+        ofFirstStart
       : ""
     return `waiting until the leader${waiting.by.length > 0 ? ` of ${names(waiting.by)}` : ""} admits this node${hint}`
   }
