@@ -49,7 +49,7 @@ story("an inner retry does not take the use before its loop for its own", functi
   const check = step("check", atFirst(1, Effect.fail("busy")))
   const pay = step("pay", note("pay"))
   const inner = Effect.retry(Effect.andThen(check, pay), { times: 1 })
-  const a = yield* serve(host, Effect.retry(Effect.andThen(pay, inner), { times: 1 }))
+  const a = yield* serve(host, Effect.repeat(Effect.andThen(pay, inner), { times: 0 }))
   expect(yield* outcomeAfter(a, 5_000)).toEqual(["succeeded", ["pay", "pay"]])
 })
 
