@@ -478,7 +478,8 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
       const result = run(finish())
       await until(() => expect(winner.waiting).toBe(1))
       loser.open()
-      await until(async () => expect((await client.query("SELECT FROM pg_locks WHERE NOT granted")).rowCount).toBe(1))
+      const waiting = "SELECT FROM pg_locks WHERE NOT granted AND relation = 'held'::regclass"
+      await until(async () => expect((await client.query(waiting)).rowCount).toBe(1))
       winner.open()
       expect([await result, await counter()]).toEqual(["ship", 1])
       expect(logged(/is repeated: could not serialize/)).toHaveLength(1)
