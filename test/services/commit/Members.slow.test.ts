@@ -83,7 +83,8 @@ describe("replicated commit among members", () => {
         for (const [, replica] of consensus.machines) {
           yield* b.run(Changes.remove(replica, NodeId.make("a"), { force: false }))
         }
-        expect(yield* Effect.timeout(Fiber.join(caller), 3_000)).toBe(count === 1 ? "Committed" : "lost")
+        // it cannot learn whether all parts have committed
+        expect(yield* Effect.timeout(Fiber.join(caller), 3_000)).toBe("lost")
         expect(yield* Effect.flip(a.run(book()))).toMatchObject({ _tag: "CoordinatorUnavailable" })
         expect(yield* soon(b.run(counts))).toEqual([count, count])
       })
