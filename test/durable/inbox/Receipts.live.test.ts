@@ -468,9 +468,11 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
       const { client, counter, host, logged, rows } = await open()
       await client.query(`ALTER DATABASE ${client.database} SET default_transaction_isolation = '${level}'`)
       await client.query("CREATE PUBLICATION everything FOR ALL TABLES; ALTER TABLE counter REPLICA IDENTITY FULL")
-      // an insert of a receipt stops here with its snapshot, while `held` is locked
+      // an insert of a receipt stops here with its snapshot, while `held` is locked. A commit frees its locks one by one
       await client.query(`CREATE TABLE held (); CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql
-        AS 'BEGIN LOCK held IN ACCESS SHARE MODE; RETURN NULL; END';
+        AS $$ DECLARE holder int := (SELECT min(pid) FROM pg_locks WHERE relation = 'held'::regclass AND granted);
+        BEGIN LOCK held IN ACCESS SHARE MODE;
+        WHILE EXISTS (SELECT FROM pg_locks WHERE pid = holder AND locktype = 'advisory') LOOP END LOOP; RETURN NULL; END $$;
       CREATE TRIGGER hold BEFORE INSERT ON synod_inbox.receipts FOR EACH STATEMENT EXECUTE FUNCTION hold()`)
       const [winner, loser] = [gate(), gate()]
       const winning = asRival(Effect.all([statement("LOCK held"), increment, winner.pass]))
