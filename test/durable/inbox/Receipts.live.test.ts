@@ -216,6 +216,15 @@ describe.skipIf(binaries() === undefined)("a receipt", () => {
     expect([await run(finish()), await counter()]).toEqual(["charge", 1])
   })
 
+  it("refuses a retry around a loop under one name, whose elements could get each other's receipts", async () => {
+    const { counter, host } = await open()
+    const loop = Effect.replicateEffect(step("reserve", add("reserve", 1)), 2)
+    const run = host(all, Job.toLayer(() => Effect.as(Effect.retry(loop, { times: 1 }), "done")))
+    await run(start())
+    await until(async () => expect((await run(stateOf())).detail).toMatch(/is used several times inside a retry/))
+    expect(await counter()).toBe(1)
+  })
+
   it("gives each compensation names of its own, and is refused around an activity", async () => {
     const { counter, host } = await open()
     const run = host(

@@ -106,7 +106,10 @@ const run = Effect.fnUntraced(function*(pass: RepairPass, { call }: Many, onPage
   while (!pass.isDone) {
     const began = performance.now()
     const page = yield* call(pass.request)
-    const { items, pause } = pass.take(page, performance.now() - began)
+    const { items, pause } = yield* Effect.try({
+      try: () => pass.take(page, performance.now() - began),
+      catch: (error) => new CheckFailed({ message: (error as RangeError).message })
+    })
     onPage(items)
     yield* Effect.sleep(pause)
   }

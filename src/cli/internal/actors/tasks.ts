@@ -210,7 +210,8 @@ const purge = remote(
       if (!yes) {
         // only a kind that the node has can be counted
         const [sum] = (yield* declaredTasks(api)).includes(name) ? yield* countsOf(api, { type: name }) : []
-        const total = sum && `, now ${taskStates.reduce((all, one) => all + sum.counts[one], 0)},`
+        const bound = sum?.problem === null ? "" : "at least "
+        const total = sum && `, now ${bound}${taskStates.reduce((all, one) => all + sum.counts[one], 0)},`
         return yield* new BadInput({
           message: `a purge of all tasks ${word(name)}${total ?? ""} cannot be undone; confirm it with --yes`
         })

@@ -10,6 +10,8 @@ import type { RepairItem, RepairPage } from "./repairs.js"
 /** The repairs of one second. */
 export const defaultRate = 50
 
+/** A pass remembers the key of each item. */
+const maxItems = 1_000_000
 const maxPageSize = 100
 const maxGroups = 20
 const maxExamples = 3
@@ -82,7 +84,10 @@ export class RepairPass {
     }
   }
 
-  /** Takes an answer that has taken `millis`. Returns the items that it has settled, and the milliseconds until the next request. */
+  /**
+   * Takes an answer that has taken `millis`. Returns the items that it has settled, and the milliseconds until the next request.
+   * A preview of too many items throws a `RangeError`.
+   */
   take(page: RepairPage, millis: number): { readonly items: ReadonlyArray<RepairItem>; readonly pause: number } {
     const { outcomes, preview, rate } = this
     this.previewedAt ??= page.time
@@ -96,6 +101,11 @@ export class RepairPass {
     const isOpen = ({ outcome }: RepairItem) => rate !== undefined && outcome === "ready"
     const items = fresh.filter((item) => !isOpen(item))
     for (const item of items) this.count(item)
+    if (rate === undefined && outcomes.size > maxItems) {
+      throw new RangeError(
+        `more than ${maxItems} match, so nothing has changed. Repair them in parts, with more filters`
+      )
+    }
     this.only = fresh.filter(isOpen).map(({ key }) => key).filter((key) => preview?.outcomes.get(key) === "ready")
     if (this.only.length === 0) {
       this.cursor = page.cursor ?? undefined
