@@ -30,7 +30,7 @@ import { presenceOf } from "./presence.js"
 import { closed, lost, type Setback } from "./setbacks.js"
 import { events, type Retries, type Snapshot, snapshots, watch } from "./streams.js"
 import type { ActorClient, CallOptions, Options, Status } from "./types.js"
-import { checkOptions, encode, notExposed, orFail } from "./values.js"
+import { checkOptions, encode, notExposed } from "./values.js"
 
 /** What a simulation replaces. If it gives a transport, the client uses no real one. All else follows the Clock and the Random of the fiber. */
 interface World {
@@ -123,7 +123,7 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
     const send = (isTell: boolean) => (type: Exposed, id: string, message: Tagged, own: CallOptions = {}) =>
       Effect.suspend(() => {
         checkOptions("a call", own, ["key", "timeout"])
-        return Effect.flatMap(orFail(encode(type, id, message)), ({ answer, declared, isView, request }) => {
+        return Effect.flatMap(Effect.fromResult(encode(type, id, message)), ({ answer, declared, isView, request }) => {
           const timeout = clampedMillis(own.timeout ?? options.timeout ?? 30_000)
           const json = call(calls, lanes, {
             request: isView ? request : { ...request, isTell, key: own.key ?? newKey() },
@@ -139,7 +139,7 @@ export const makeClient = (options: Options, world: World = {}): Effect.Effect<C
     const views = (type: Exposed, id: string, view: Tagged, retries?: Retries) =>
       Stream.unwrap(
         Effect.map(
-          Effect.suspend(() => orFail(encode(type, id, view))),
+          Effect.suspend(() => Effect.fromResult(encode(type, id, view))),
           (one) => watch(streams, one, type.appliedEvent, retries)
         )
       )

@@ -23,8 +23,8 @@ const empty: Snapshot = {}
 const maxKept = 1_000
 
 export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): PromiseClient => {
-  const scope = Effect.runSync(Scope.make())
-  const client = valueOf(Effect.runSyncExit(Scope.provide(make, scope)))
+  const scope = Scope.makeUnsafe()
+  const client = Effect.runSync(Scope.provide(make, scope))
   const subscriptions = new Set<() => void>()
   const openStores = new Set<(error: unknown) => void>()
 
@@ -83,8 +83,8 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
   }
 
   return {
-    ask: (...call) => run(client.ask(...call)),
-    tell: (...call) => run(client.tell(...call)),
+    ask: (...call) => Effect.runPromise(client.ask(...call)),
+    tell: (...call) => Effect.runPromise(client.tell(...call)),
     events: (type, id, { onError = throwLater, onEvent, ...options }) => {
       const { release, stream } = client.read(type, id, options)
       const end = listen(stream, ({ event, number }) => onEvent(event, number), onError)
@@ -110,19 +110,12 @@ export const promisesOf = (make: Effect.Effect<Client, never, Scope.Scope>): Pro
     status: client.statusCell,
     close: () => {
       for (const end of subscriptions) end()
-      const closing = run(Scope.close(scope, Exit.void))
+      const closing = Effect.runPromise(Scope.close(scope, Exit.void))
       for (const report of Array.from(openStores)) report(errorOf(closed, String))
       return closing
     }
   }
 }
-
-const valueOf = <A>(exit: Exit.Exit<A, unknown>): A => {
-  if (exit._tag === "Failure") throw Cause.squash(exit.cause)
-  return exit.value
-}
-
-const run = <A>(effect: Effect.Effect<A, unknown>): Promise<A> => Effect.runPromiseExit(effect).then(valueOf)
 
 /** Keeps a value as long as anybody else does. A render asks for a store, and may never subscribe to it. */
 const weakCache = <A extends object>() => {

@@ -18,7 +18,7 @@ import {
   maxOtherReleases,
   type Setback
 } from "./setbacks.js"
-import { decode, type Encoded, hasKnownKind, orFail } from "./values.js"
+import { decode, type Encoded, hasKnownKind } from "./values.js"
 
 interface Reader<A> {
   readonly request: () => Payload<"Events"> | Payload<"Watch">
@@ -73,7 +73,7 @@ export const events = (
         return [Result.map(read, (event) => ({ number: update.after + i + 1, event }))]
       }))
     }
-  }).pipe(Stream.mapEffect(orFail))
+  }).pipe(Stream.mapEffect(Effect.fromResult))
 }
 
 /** Each subscription begins with a view, because no event tells of a deletion or a migration in the meantime. */

@@ -32,7 +32,7 @@ export const encode = (type: Exposed, id: string, message: Tagged): Result.Resul
     return Result.succeed({
       request: { type: type.name, id, tag, json: codecs.message.encode(message) },
       isView,
-      answer: (json) => orFail(decode(success, "Answer", json)),
+      answer: (json) => Effect.fromResult(decode(success, "Answer", json)),
       declared: (json) => Result.merge(decode(failure, "Failure", json)),
       apply: apply && ((view, event) => apply(view, event, message))
     })
@@ -43,9 +43,6 @@ export const encode = (type: Exposed, id: string, message: Tagged): Result.Resul
 
 export const decode = (codec: Json, reason: ClientOutdated["reason"], json: string) =>
   Result.mapError(codec.decode(JSON.parse(json)), () => new ClientOutdated({ reason, json }))
-
-export const orFail = <A, E>(result: Result.Result<A, E>): Effect.Effect<A, E> =>
-  Result.getOrElse(Result.map(result, (value) => Effect.succeed(value)), (error) => Effect.fail(error))
 
 /**
  * The kind of an event is its `_tag`, or else a literal that tells the members apart. In doubt it counts as known. A
