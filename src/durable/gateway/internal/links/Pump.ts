@@ -11,15 +11,19 @@ import type { Follower } from "../server/Follower.js"
 import type { Failure } from "../server/types.js"
 import { type Frame, lengthOf, type Link, type Writer } from "./Link.js"
 
-/** Where the updates of a pump go, and in which form. */
-export interface Sink {
+/** The connection to which a pump writes. */
+export interface Peer {
   readonly link: Link
-  /** Those of the client's request, for the fibers of the pump. */
+  /** Those of the client's request, for the fibers that serve it. */
   readonly references: References
-  /** The pump pauses while this many characters are not acknowledged. */
+  /** A pump pauses while this many characters are not acknowledged. */
   readonly window: number
-  frameOf(updates: ReadonlyArray<Update>): Frame
   send(frame: Frame): void
+}
+
+/** Gives the updates of one pump their form, and hears of its end. */
+export interface Sink {
+  frameOf(updates: ReadonlyArray<Update>): Frame
   /** The pump has stopped, with a failure unless somebody has asked it to. */
   onEnd(failure: Failure | undefined): void
 }
@@ -43,9 +47,14 @@ export class Pump implements Writer {
   private unacknowledged = 0
   private fibers: Set<AnyFiber> | undefined = undefined
 
-  constructor(private readonly pumps: Pumps, private readonly follower: Follower, private readonly sink: Sink) {
+  constructor(
+    private readonly pumps: Pumps,
+    private readonly follower: Follower,
+    private readonly peer: Peer,
+    private readonly sink: Sink
+  ) {
     pumps.all.add(this)
-    sink.link.writers.add(this)
+    peer.link.writers.add(this)
     follower.doubt.onRaise = this.wake
     this.review()
     this.wake()
@@ -54,14 +63,14 @@ export class Pump implements Writer {
   readonly wake = (): void => this.pumps.schedule(this)
 
   acknowledge(length: number): void {
-    const wasFull = this.unacknowledged >= this.sink.window
+    const wasFull = this.unacknowledged >= this.peer.window
     this.unacknowledged = Math.max(0, this.unacknowledged - length)
     if (wasFull) this.wake()
   }
 
   stop(failure?: Failure): void {
     if (this.isStopped) return
-    const { starved, writers } = this.sink.link
+    const { starved, writers } = this.peer.link
     this.isStopped = true
     this.pumps.all.delete(this)
     writers.delete(this)
@@ -73,20 +82,20 @@ export class Pump implements Writer {
 
   /** Writes updates until the client has all of them, or has no room. */
   advance(): void {
-    if (this.sink.link.isClosed) this.stop()
+    if (this.peer.link.isClosed) this.stop()
     else if (this.follower.isInDoubt) this.confirm()
     else this.write()
   }
 
   sweep(): void {
-    const { link } = this.sink
+    const { link } = this.peer
     this.review()
     // a read can wait through a pause of its actor, so it keeps the turn only until the next sweep
     if (link.writers.values().next().value === this) link.wakeStarved()
   }
 
   private write(): void {
-    const { follower, sink: { link, window } } = this
+    const { follower, peer: { link, window } } = this
     if (this.isReading || link.starved.includes(this)) return
     while (!this.isStopped && !link.isBehind && this.unacknowledged < window) {
       const updates = follower.poll()
@@ -103,13 +112,13 @@ export class Pump implements Writer {
       this.isReading = false
       if (updates.length > 0 && !this.follower.maySend(updates[0]!)) this.follower.rewind(updates[0]!)
       else if (updates.length > 0) this.offer(updates)
-      this.sink.link.wakeStarved()
+      this.peer.link.wakeStarved()
       this.wake()
     })
   }
 
   private offer(updates: ReadonlyArray<Update>): void {
-    const { sink, sink: { link } } = this
+    const { peer, peer: { link }, sink } = this
     const frame = sink.frameOf(updates)
     const length = lengthOf(frame)
     if (link.isBehind && link.queuedBytes + length > maxKeptBytes) {
@@ -118,7 +127,7 @@ export class Pump implements Writer {
     } else {
       this.hasBegun = true
       this.unacknowledged += length
-      sink.send(frame)
+      peer.send(frame)
     }
   }
 
@@ -147,7 +156,7 @@ export class Pump implements Writer {
 
   private run<A>(task: Effect.Effect<A, Failure>, onSuccess: (value: A) => void): void {
     const fiber = fork(
-      this.sink.references,
+      this.peer.references,
       Effect.match(task, {
         onSuccess: (value) => this.isStopped || onSuccess(value),
         onFailure: (failure) => this.stop(failure)
@@ -158,7 +167,7 @@ export class Pump implements Writer {
       this.fibers?.delete(fiber)
       if (this.fibers?.size === 0) this.fibers = undefined
       // a stream must not fall silent while its client believes it to be current
-      if (exit._tag === "Failure" && !this.isStopped) this.sink.link.close(1011, "a stream was interrupted")
+      if (exit._tag === "Failure" && !this.isStopped) this.peer.link.close(1011, "a stream was interrupted")
     })
   }
 }

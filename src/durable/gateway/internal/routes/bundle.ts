@@ -49,9 +49,8 @@ export const bundle = Effect.fnUntraced(
       link,
       references: yield* Effect.context<never>(),
       window: Infinity,
-      send: (frame) => link.send([`id: ${Math.round(server.now() - beganAt)}\ndata: `, ...frame, "\n\n"]),
-      onEnd
-    })
+      send: (frame) => link.send([`id: ${Math.round(server.now() - beganAt)}\ndata: `, ...frame, "\n\n"])
+    }, onEnd)
     yield* Effect.addFinalizer(() => Effect.sync(() => requests.close()))
     for (const [id, payload] of list.entries()) {
       const tag = kind === "calls" ? "Call" : "tag" in Object(payload) ? "Watch" : "Events"

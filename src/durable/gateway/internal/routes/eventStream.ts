@@ -7,7 +7,7 @@ import * as Scope from "effect/Scope"
 import { fork } from "../../../../actor/internal/fiber.js"
 import type { Events, Update } from "../feeds/types.js"
 import { encodedOnce } from "../links/Link.js"
-import { Pump } from "../links/Pump.js"
+import { type Peer, Pump } from "../links/Pump.js"
 import type { Follower } from "../server/Follower.js"
 import type { Gateway } from "../server/Server.js"
 import type { Failure, Session } from "../server/types.js"
@@ -25,12 +25,9 @@ export const eventStream = Effect.fnUntraced(function*(
   const [follower, references] = [yield* Scope.provide(subscribe, scope), yield* Effect.context<never>()]
   const outlet = new EventResponse(server, session, request)
   const [response, { link }] = [yield* outlet.open(), outlet]
-  void new Pump(server.pumps, follower, {
-    link,
-    references,
-    window: Infinity,
+  const peer: Peer = { link, references, window: Infinity, send: (frame) => link.send(frame) }
+  void new Pump(server.pumps, follower, peer, {
     frameOf: (updates) => updates.map(textOf),
-    send: (frame) => link.send(frame),
     onEnd: (failure) => {
       fork(references, Scope.close(scope, Exit.void))
       if (failure !== undefined) link.send([failureText(failure)])

@@ -3,13 +3,14 @@ import * as Effect from "effect/Effect"
 import type { HttpServerRequest } from "effect/http/HttpServerRequest"
 import type { References } from "../../../../actor/internal/fiber.js"
 import { type Frame, Link, type Outlet } from "../links/Link.js"
+import type { Peer } from "../links/Pump.js"
 import { refusal } from "../server/failures.js"
 import { excessOf } from "../server/Place.js"
 import type { Gateway } from "../server/Server.js"
 import type { Failure, Session } from "../server/types.js"
 import * as frames from "./frames.js"
 import { marks, mismatchOf, type Payload, protocolVersion, windowLength } from "./group.js"
-import { type Peer, Requests } from "./Requests.js"
+import { Requests } from "./Requests.js"
 
 /** A WebSocket. */
 export interface Transport extends Pick<Outlet, "close"> {

@@ -2,11 +2,11 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import { type AnyFiber, fork, type References } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, fork } from "../../../../actor/internal/fiber.js"
 import { interrupt } from "../../../../fibers/resumption.js"
 import type { Update } from "../feeds/types.js"
-import type { Frame, Link } from "../links/Link.js"
-import { Pump, type Sink } from "../links/Pump.js"
+import type { Frame } from "../links/Link.js"
+import { type Peer, Pump, type Sink } from "../links/Pump.js"
 import type { Seat } from "../presence/Seat.js"
 import { overLimit } from "../server/failures.js"
 import type { Follower } from "../server/Follower.js"
@@ -15,16 +15,6 @@ import type { Gateway } from "../server/Server.js"
 import type { Session } from "../server/types.js"
 import * as frames from "./frames.js"
 import { type Failure, outOfTurn, type Payload } from "./group.js"
-
-export interface Peer {
-  readonly link: Link
-  readonly references: References
-  /** See `Sink.window`. */
-  readonly window: number
-  send(frame: Frame): void
-  /** A request has ended. */
-  onEnd?(): void
-}
 
 /** Calls that wait for an earlier call take no place of their user, so that a slow actor delays no other one. */
 const maxWaiting = 64
@@ -39,24 +29,14 @@ class Request implements Sink {
   scope: Scope.Closeable | undefined = undefined
   /** Starts or refuses the call that follows this one. */
   onOutcome: ((isSettled: boolean) => void) | undefined = undefined
-  readonly link: Link
-  readonly references: References
-  readonly window: number
   private readonly head: string
 
-  constructor(private readonly requests: Requests, private readonly peer: Peer, readonly id: frames.Id) {
-    this.link = peer.link
-    this.references = peer.references
-    this.window = peer.window
+  constructor(private readonly requests: Requests, readonly id: frames.Id) {
     this.head = frames.headOfChunk(id)
   }
 
   frameOf(updates: ReadonlyArray<Update>): Frame {
     return frames.chunk(this.head, updates)
-  }
-
-  send(frame: Frame): void {
-    this.peer.send(frame)
   }
 
   onEnd(failure: Failure | undefined): void {
@@ -73,7 +53,8 @@ export class Requests {
   private settled: Array<frames.Id> | undefined = undefined
   private waiting = 0
 
-  constructor(private readonly server: Gateway, private readonly peer: Peer) {}
+  /** `onEnd` is called when a request has ended. */
+  constructor(private readonly server: Gateway, private readonly peer: Peer, private readonly onEnd?: () => void) {}
 
   /** Starts a call or a stream. The payload has the shape that its tag requires. */
   start(session: Session, { follows, id, payload, tag }: frames.Request): void {
@@ -131,7 +112,7 @@ export class Requests {
     if (scope !== undefined) fork(this.peer.references, Scope.close(scope, Exit.void))
     for (const frame of last) this.peer.send(frame)
     onOutcome?.(isSettled)
-    this.peer.onEnd?.()
+    this.onEnd?.()
   }
 
   private isOpen(request: Request): boolean {
@@ -139,7 +120,7 @@ export class Requests {
   }
 
   private add(id: frames.Id): Request {
-    const request = new Request(this, this.peer, id)
+    const request = new Request(this, id)
     this.open.set(id, request)
     return request
   }
@@ -183,7 +164,7 @@ export class Requests {
       request,
       Effect.match(Scope.provide(subscribe, request.scope = Scope.makeUnsafe()), {
         onSuccess: (follower) => {
-          if (this.isOpen(request)) request.pump = new Pump(server.pumps, follower, request)
+          if (this.isOpen(request)) request.pump = new Pump(server.pumps, follower, this.peer, request)
         },
         onFailure: (failure) => request.onEnd(failure)
       })
