@@ -84,6 +84,10 @@ export class Connection implements Peer, Outlet {
     this.transport.close(code, reason)
   }
 
+  stop(): void {
+    this.link.close(1001, "the gateway has stopped")
+  }
+
   /**
    * Bytes have arrived, and `incomplete` are held for an unfinished frame. A browser cannot see how far its upload has
    * come, and its pings wait behind that, so without receipts it would take a slow link for a dead one.

@@ -7,11 +7,7 @@ import { interrupt } from "../../../../fibers/resumption.js"
 import type { Connection, Transport } from "./Connection.js"
 import { readFrames } from "./readFrames.js"
 
-export const serveEffectSocket = (
-  socket: Socket,
-  connect: (transport: Transport) => Connection,
-  stop: (connection: Connection) => void
-): Effect.Effect<void> =>
+export const serveEffectSocket = (socket: Socket, connect: (transport: Transport) => Connection): Effect.Effect<void> =>
   Effect.gen(function*() {
     const { write } = yield* socket.writer
     const [hasFrame, ended] = [new Microtask.Latch(), new Microtask.Latch()]
@@ -41,7 +37,7 @@ export const serveEffectSocket = (
       Microtask.forkDetach(Effect.map(Effect.exit(Effect.interruptible(task)), () => link.close(1000, "")))
     const fibers = [yield* start(read), yield* start(Microtask.forever(flush))]
     yield* Effect.exit(Effect.interruptible(ended.await))
-    stop(connection)
+    connection.stop()
     // this fiber may be interrupted, so another one writes the reason. A write to a closed Socket never returns
     if (farewell !== undefined) {
       yield* Microtask.awaitFiber(yield* start(Effect.timeout(Effect.exit(write(farewell)), 1_000)))

@@ -16,8 +16,6 @@ import { nodeSockets } from "./nodeSocket.js"
 /** Serves a socket until it closes. On Node.js it takes the request for the upgrade, and answers the handshake itself. */
 export type Serve = (socket: Socket | IncomingMessage, request: HttpServerRequest) => Effect.Effect<void>
 
-const stop = ({ link }: Connection): void => link.close(1001, "the gateway has stopped")
-
 export const makeSockets = (server: Gateway): Effect.Effect<Serve, never, Scope> =>
   Effect.suspend(() => {
     const strangers = new Map<Connection, number>()
@@ -27,16 +25,14 @@ export const makeSockets = (server: Gateway): Effect.Effect<Serve, never, Scope>
       Effect.flatMap(Effect.context<never>(), (references) => {
         const connect = (transport: Transport) => {
           const connection = new Connection(transport, request, references, server, strangers)
-          if (isStopped) stop(connection)
+          if (isStopped) connection.stop()
           return connection
         }
-        return socket instanceof IncomingMessage
-          ? serveNodeSocket(socket, connect, stop)
-          : serveEffectSocket(socket, connect, stop)
+        return socket instanceof IncomingMessage ? serveNodeSocket(socket, connect) : serveEffectSocket(socket, connect)
       })
     const stopAll = Effect.sync(() => {
       isStopped = true
-      for (const connection of server.connections) if (connection instanceof Connection) stop(connection)
+      for (const connection of server.connections) if (connection instanceof Connection) connection.stop()
     })
     return Effect.as(Effect.addFinalizer(() => stopAll), serve)
   })
