@@ -19,18 +19,10 @@ export interface Watched {
 }
 
 /** `number` is that of the last event before it. */
-export interface View {
-  readonly _tag: "View"
-  readonly number: number
-  readonly json: string
-}
+export type View = Extract<Reply, { readonly _tag: "View" }>
 
 /** The event at the index i has the number `after + i + 1`. */
-export interface Events {
-  readonly _tag: "Events"
-  readonly after: number
-  readonly events: ReadonlyArray<string>
-}
+export type Events = Extract<Reply, { readonly _tag: "Events" }>
 
 /** How the presence at an actor differs from what its reader was sent before. `rpc/group.ts` describes this and `Own`. */
 export type Entries = Extract<Reply, { readonly _tag: "Entries" }>
