@@ -62,16 +62,7 @@ export class Feeds {
     return Effect.map(Effect.acquireRelease(acquire, ({ release }) => Effect.sync(release)), ({ feed }) => feed)
   }
 
-  hold(source: Source): Hold | Refused {
-    const entry = this.join(source)
-    if (entry instanceof Refused) return entry
-    const release = (): void => {
-      if (--entry.readers === 0) this.remove(entry)
-    }
-    return { feed: entry.feed, release }
-  }
-
-  private join({ encodeEvent, id, type }: Source): Entry | Refused {
+  hold({ encodeEvent, id, type }: Source): Hold | Refused {
     const { entries, limits: { maxActors }, node } = this
     if (!this.isOpen || node.caller.problem !== undefined) return node.caller.problem ?? closed
     const target = targetOf(node, type, id)
@@ -92,7 +83,10 @@ export class Feeds {
       entries.set(target.key, entry = { key: target.key, feed, fibers, readers: 0 })
     }
     entry.readers++
-    return entry
+    const release = (): void => {
+      if (--entry.readers === 0) this.remove(entry)
+    }
+    return { feed: entry.feed, release }
   }
 
   private remove(entry: Entry): void {

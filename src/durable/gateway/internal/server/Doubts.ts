@@ -26,7 +26,6 @@ export class Doubts {
   private readonly all = new Map<string, Set<Doubt>>()
   private name: string | undefined = undefined
   private fiber: AnyFiber | undefined = undefined
-  private isPolling = false
   private known: News | undefined = undefined
 
   constructor(private readonly node: Node) {}
@@ -38,7 +37,7 @@ export class Doubts {
     const enter = Effect.sync(() => {
       const doubt: Doubt = { count: 0, onRaise: undefined }
       all.set(actor, (all.get(actor) ?? new Set<Doubt>()).add(doubt))
-      this.start()
+      this.fiber ??= this.node.env.tasks.run(Microtask.forever(Effect.suspend(() => this.poll())))
       return doubt
     })
     return Effect.acquireRelease(enter, (doubt) =>
@@ -52,16 +51,9 @@ export class Doubts {
 
   stop(): void {
     const { fiber } = this
-    this.isPolling = false
     this.fiber = undefined
     this.known = undefined
     if (fiber !== undefined) interrupt(fiber)
-  }
-
-  private start(): void {
-    if (this.isPolling) return
-    this.isPolling = true
-    this.fiber = this.node.env.tasks.run(Microtask.forever(Effect.suspend(() => this.poll())))
   }
 
   private poll(): Effect.Effect<void> {
