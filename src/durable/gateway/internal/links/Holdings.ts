@@ -59,7 +59,8 @@ export class Holdings {
   }
 }
 
-const count = <Key>(counts: Map<Key, number>, key: Key, change: number): number => {
+/** Changes one count, and returns it. A key whose count is 0 takes no memory. */
+export const count = <Key>(counts: Map<Key, number>, key: Key, change: number): number => {
   const sum = (counts.get(key) ?? 0) + change
   if (sum === 0) counts.delete(key)
   else counts.set(key, sum)

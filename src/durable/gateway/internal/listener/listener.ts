@@ -15,12 +15,9 @@ import { appOf, type Parts } from "../app.js"
 import { requestOf } from "../routes/NodeRequest.js"
 import { refuse } from "../routes/routes.js"
 import { serverStop } from "../routes/serverStop.js"
-import type { Failures } from "../server/failures.js"
-import type { Failure } from "../server/types.js"
+import { type Failures, stopped } from "../server/failures.js"
 import { hasResponse, lastOnSocket, responseToUpgrade, write } from "./outgoing.js"
 import { urlBelow } from "./paths.js"
-
-const stopped: Failure = { _tag: "Refused", reason: "Unreachable", detail: "the gateway has stopped" }
 
 export const listenerOf = Effect.fnUntraced(function*(parts: Parts, prefix: string) {
   const fork = forkerOf(yield* Effect.context<never>())

@@ -8,12 +8,11 @@ import { type Target, targetOf } from "../../../actors/internal/calls/calls.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { keyOf } from "../../../actors/internal/presence/Crowd.js"
 import type { Source } from "../feeds/types.js"
+import { stopped } from "../server/failures.js"
 import type { Failure } from "../server/types.js"
 import type { Sender } from "./Others.js"
 import { Room } from "./Room.js"
 import { type Identity, Seat } from "./Seat.js"
-
-const stopped: Failure = { _tag: "Refused", reason: "Unreachable", detail: "the gateway has stopped" }
 
 export class Rooms {
   private readonly all = new Map<string, Room>()

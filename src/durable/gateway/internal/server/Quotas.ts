@@ -1,4 +1,5 @@
 /** Counts what each user holds, and how fast they ask. A user who holds nothing is forgotten after a few seconds. */
+import { count } from "../links/Holdings.js"
 import { overLimit } from "./failures.js"
 import type { Settings } from "./limits.js"
 import type { Counts } from "./metrics.js"
@@ -67,9 +68,7 @@ export class Quotas {
   }
 
   releaseBytes(user: string, bytes: number): void {
-    const left = this.bytes.get(user)! - bytes
-    if (left === 0) this.bytes.delete(user)
-    else this.bytes.set(user, left)
+    count(this.bytes, user, -bytes)
     this.totalBytes -= bytes
   }
 
@@ -110,9 +109,7 @@ export class Quotas {
   }
 
   private add(kind: Kind, user: string, change: number): void {
-    const count = (this.held[kind].get(user) ?? 0) + change
-    if (count === 0) this.held[kind].delete(user)
-    else this.held[kind].set(user, count)
+    count(this.held[kind], user, change)
     this.totals[kind] += change
   }
 }

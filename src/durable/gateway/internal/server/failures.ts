@@ -21,6 +21,8 @@ export const overLimit = (detail: string, retryAfter: number, isFull = false): F
   ...isFull && { isFull }
 })
 
+export const stopped: Failure = { _tag: "Refused", reason: "Unreachable", detail: "the gateway has stopped" }
+
 const details: Record<Refused["reason"], string> = {
   Unreachable: "the actor cannot be reached",
   Overloaded: "too many messages wait",
