@@ -41,11 +41,7 @@ export class Budget {
 
   /** Deals out up to `limit` rows. The groups take turns, and so do the receivers within each. The result is in that order. */
   share(waiting: ReadonlyArray<Portion>, limit: number): ReadonlyArray<Portion> {
-    const queues = new Map<string, Array<Portion>>()
-    for (const portion of waiting) {
-      queues.getOrInsertComputed(groupOf(portion.prefix), (): Array<Portion> => []).push(portion)
-    }
-
+    const queues = Map.groupBy(waiting, ({ prefix }) => groupOf(prefix))
     const granted = new Map<string, number>()
     let left = limit
     while (left > 0 && queues.size > 0) {

@@ -12,9 +12,8 @@ import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
-import { type AnyFiber, interruptAll, withFiber } from "../../../actor/internal/fiber.js"
+import { type AnyFiber, interruptAll, serviceOf, withFiber } from "../../../actor/internal/fiber.js"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
@@ -32,10 +31,8 @@ class EnclosingPermits
   extends Context.Service<EnclosingPermits, ReadonlyArray<() => boolean>>()("synod/SqlInbox/EnclosingPermits")
 {}
 
-const heldPermitsOf = (fiber: AnyFiber): ReadonlyArray<() => boolean> => {
-  const enclosing = Option.getOrUndefined(Context.getOption(fiber.context, EnclosingPermits)) ?? []
-  return enclosing.filter((isHeld) => isHeld())
-}
+const heldPermitsOf = (fiber: AnyFiber): ReadonlyArray<() => boolean> =>
+  (serviceOf(fiber, EnclosingPermits) ?? []).filter((isHeld) => isHeld())
 
 /** The timer has the clock of the node, which an activity may lack. */
 const timerOf = ({ tasks }: Environment, millis: number, onLate: () => void) =>

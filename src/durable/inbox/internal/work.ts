@@ -1,9 +1,7 @@
 /** The work to which a receipt belongs, and whether the store says that it can still run. */
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import type { AnyFiber } from "../../../actor/internal/fiber.js"
+import { type AnyFiber, serviceOf } from "../../../actor/internal/fiber.js"
 import { Attempt } from "../../actors/internal/jobs/Attempt.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { actorRow, collectionRow, deadLetterRow, jobRow, type Value } from "../../actors/internal/rows/records.js"
@@ -141,11 +139,10 @@ const ofJob = (attempt: Attempt): Running => {
 
 /** Returns undefined outside of a job, an activity, a compensation and a queue's worker. */
 export const runningIn = (fiber: AnyFiber): Running | undefined => {
-  const context = fiber.context
-  const item = Option.getOrUndefined(Context.getOption(context, CurrentItem))
+  const item = serviceOf(fiber, CurrentItem)
   if (item !== undefined) return ofItem(item)
   const scene = sceneOf(fiber)
-  const origin = Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
+  const origin = serviceOf(fiber, CurrentOrigin)
   if (scene !== undefined) {
     return scene.within !== undefined || scene.run.isEnding ? ofActivity(scene, origin) : undefined
   }

@@ -45,11 +45,8 @@ const segmentBytes = 128
 /** Readers that keep up get the same update, and so can share its text. */
 export const encodedOnce = <A extends object>(encode: (value: A) => string): (value: A) => Shared => {
   const texts = new WeakMap<A, Shared>()
-  return (value) => {
-    let shared = texts.get(value)
-    if (shared === undefined) texts.set(value, shared = { text: encode(value) })
-    return shared
-  }
+  const share = (value: A): Shared => ({ text: encode(value) })
+  return (value) => texts.getOrInsertComputed(value, share)
 }
 
 const textOf = (part: string | Shared): string => typeof part === "string" ? part : part.text

@@ -21,18 +21,14 @@ export class Listing {
   }
 
   changesSince(sent: Versions): Entries {
-    const known = this.changes.get(sent)
-    if (known !== undefined) return known
-
-    const changed = [...this.entries].filter(([key, { version }]) => sent.get(key) !== version)
-    const removed = [...sent.keys()].filter((key) => !this.entries.has(key))
-    const update: Entries = {
-      _tag: "Entries",
-      changed: changed.map(([, { connection, json, user }]) => ({ user, connection, json })),
-      removed,
-      isComplete: this.isComplete
-    }
-    this.changes.set(sent, update)
-    return update
+    return this.changes.getOrInsertComputed(sent, () => {
+      const changed = [...this.entries].filter(([key, { version }]) => sent.get(key) !== version)
+      return {
+        _tag: "Entries",
+        changed: changed.map(([, { connection, json, user }]) => ({ user, connection, json })),
+        removed: [...sent.keys()].filter((key) => !this.entries.has(key)),
+        isComplete: this.isComplete
+      }
+    })
   }
 }

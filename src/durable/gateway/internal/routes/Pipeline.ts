@@ -57,8 +57,5 @@ class Pipeline implements Holder {
 /** One connection can reach several gateways. */
 const pipelines = new WeakMap<Duplex, Map<Gateway, Pipeline>>()
 
-export const pipelineOf = (raw: Duplex, server: Gateway): Pipeline => {
-  const all = pipelines.get(raw) ?? new Map<Gateway, Pipeline>()
-  if (!all.has(server)) pipelines.set(raw, all.set(server, new Pipeline(raw, server)))
-  return all.get(server)!
-}
+export const pipelineOf = (raw: Duplex, server: Gateway): Pipeline =>
+  pipelines.getOrInsertComputed(raw, () => new Map()).getOrInsertComputed(server, () => new Pipeline(raw, server))

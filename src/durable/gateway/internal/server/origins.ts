@@ -2,12 +2,10 @@
 
 type Headers = Readonly<Record<string, string | undefined>>
 
-const urlOf = (text: string): URL | undefined => URL.canParse(text) ? new URL(text) : undefined
-
 /** Throws unless each entry is written as browsers send it. */
 export const originsOf = (origins: ReadonlyArray<string> = []): ReadonlySet<string> => {
   for (const origin of origins) {
-    const url = urlOf(origin)
+    const url = URL.parse(origin)
     if (!url?.host || origin.includes("*") || origin !== `${url.protocol}//${url.host}`) {
       throw new TypeError(
         `an origin looks like "https://shop.example", without a path or a wildcard; got ${JSON.stringify(origin)}`
