@@ -4,12 +4,9 @@ import type { SqlClient } from "effect/sql/SqlClient"
 import { codeOf, identifier } from "../../../postgres/sql.js"
 import { isImporter } from "../../../protocols/durable-actors/Imports.js"
 import * as Durations from "../../../time/Durations.js"
-import { relayId, relayType } from "../../actors/internal/calls/Inbox.js"
+import { relayId } from "../../actors/internal/calls/Inbox.js"
 import { briefOf } from "../../actors/internal/errors.js"
 import { inTime } from "../../actors/internal/operations/overview.js"
-import { actorRow } from "../../actors/internal/rows/records.js"
-import { actorKey, partitionOf } from "../../actors/internal/rows/rowKeys.js"
-import { typeOf } from "../../actors/internal/schemas/ActorType.js"
 import { Formats } from "../../actors/internal/schemas/Formats.js"
 import type { ActorStoreService } from "../../actors/internal/stores/types.js"
 import { checkIdentity, ownStore, recordedIn, standingOf } from "./ownership.js"
@@ -25,6 +22,7 @@ import {
   undefinedTable
 } from "./schema.js"
 import type { Table } from "./Table.js"
+import { stateOf } from "./work.js"
 
 /** The rights that a host needs, by table. Whoever adds messages also needs INSERT on `messages`. */
 const needed = {
@@ -87,14 +85,8 @@ const tokenIn = Effect.fnUntraced(function*(store: ActorStoreService) {
   const { partitions } = yield* store.coordinate([], [])
   // a restore that is under way may still bring the token
   if (partitions.some((one) => isImporter(one.owner))) return undefined
-  const key = actorKey(relayType, relayId)
-  const [row] = yield* store.get([{ table: "actors", partition: partitionOf(key, store.partitions), key }])
-  const value = row && actorRow.decode(row).state
-  if (value === undefined) return ""
-  const type = typeOf(Relay.declared)
-  const format = yield* new Formats(store).fetch(type, value)
-  const { token } = type.read("state", value, format, relayId) as { readonly token: string } // its Schema has decoded it
-  return token
+  const state = yield* stateOf<{ readonly token: string }>({ store, formats: new Formats(store) }, Relay, relayId)
+  return state?.token ?? ""
 })
 
 /** A database that is down, or a store that still lacks its majority, delays a start by this time. */

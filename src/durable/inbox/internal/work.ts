@@ -46,12 +46,14 @@ export interface Running {
   readonly isCurrent: Read<boolean>
 }
 
-const decoded = <A>({ formats }: Environment, { declared }: Type<never>, kind: Kind, value: Value) => {
+type Stored = Pick<Environment, "formats" | "store">
+
+const decoded = <A>({ formats }: Stored, { declared }: Type<never>, kind: Kind, value: Value) => {
   const type = typeOf(declared)
   return Effect.map(formats.fetch(type, value), (format) => type.read(kind, value, format) as A) // its Schema has decoded it
 }
 
-const rowOf = ({ store }: Environment, { name }: Type<never>, id: string) => {
+const rowOf = ({ store }: Stored, { name }: Type<never>, id: string) => {
   const key = actorKey(name, id)
   return { table: "actors", partition: partitionOf(key, store.partitions), key } as const
 }
@@ -60,10 +62,11 @@ const rowOf = ({ store }: Environment, { name }: Type<never>, id: string) => {
 const fresh = <A>({ store }: Environment, read: Read<A>): Read<A> =>
   Effect.andThen(Effect.suspend(() => store.coordinate([], [])), read)
 
-const executionOf = Effect.fnUntraced(function*(env: Environment, id: string) {
-  const [row] = yield* env.store.get([rowOf(env, Execution, id)])
+/** Reads the state of an actor from the store, without waking it. */
+export const stateOf = Effect.fnUntraced(function*<A>(env: Stored, type: Type<never>, id: string) {
+  const [row] = yield* env.store.get([rowOf(env, type, id)])
   const state = row && actorRow.decode(row).state
-  return state && (yield* decoded<State>(env, Execution, "state", state))
+  return state && (yield* decoded<A>(env, type, "state", state))
 })
 
 /** Returns an item that has not ended. */
@@ -118,7 +121,7 @@ const ofActivity = (scene: Scene, origin: Origin | undefined): Running => {
     assertOwnPart: () => run.assertOwnName(within?.use, within),
     // a later run may have recorded a failure of this activity
     isCurrent: Effect.map(
-      fresh(env, executionOf(env, id)),
+      fresh(env, stateOf<State>(env, Execution, id)),
       (state) => state?.incarnation === incarnation && state.run === link.run && !hasEnded(state.status)
     )
   }
@@ -183,7 +186,7 @@ export const endedAmong = Effect.fnUntraced(function*(env: Environment, texts: R
         return Effect.succeed(!jobs.has(work.key))
       case "execution":
         return Effect.map(
-          executionOf(env, work.id),
+          stateOf<State>(env, Execution, work.id),
           (state) => state?.incarnation !== work.incarnation || !canContinue(state)
         )
       case "item":
