@@ -1,6 +1,5 @@
 /** Puts the inbox together: its actor, and what it does for the engine of workflows. */
 import * as Context from "effect/Context"
-import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
@@ -55,9 +54,9 @@ export const relayOn = <R>(
     const node = ground.mode.outside(yield* ground.node)
     // without polls, `flush` delivers the rows
     if (node === undefined || ground.mode.interval(intervalMillis) === Infinity) return
-    const isOwner = yield* Deferred.make<void>()
+    const isOwner = new Microtask.Latch()
     yield* fork(poll(node, yield* table, intervalMillis, isOwner, listed))
-    yield* fork(Effect.andThen(Microtask.awaitDeferred(isOwner), beside(node.env)))
+    yield* fork(isOwner.whenOpen(beside(node.env)))
   })
   const behavior = Relay.on((self) => ({
     Wake: (state) => Effect.as(wake(state.listed), state),

@@ -1,19 +1,18 @@
 /** Drives the relay. It polls, because `NOTIFY` would make the commits of the application wait for each other. */
 import * as Cause from "effect/Cause"
-import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Microtask from "../../../fibers/Microtask.js"
 import * as Durations from "../../../time/Durations.js"
 import * as Standstill from "../../../time/Standstill.js"
 import { call, targetOf } from "../../actors/internal/calls/calls.js"
-import type { InboxFigures } from "../../actors/internal/calls/Inbox.js"
+import { type InboxFigures, relayId } from "../../actors/internal/calls/Inbox.js"
 import { briefOf, Refused } from "../../actors/internal/errors.js"
 import type { Node } from "../../actors/internal/node.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import { eachAttempt } from "../../actors/internal/runtime/callOptions.js"
 import { Frontier } from "./Frontier.js"
 import { claim, standingOf } from "./ownership.js"
-import { Identify, maxBatch, Relay, relayId, Take } from "./relay.js"
+import { Identify, maxBatch, Relay, Take } from "./relay.js"
 import type { Table, Taken } from "./Table.js"
 
 /** A statement that takes longer has probably lost its connection. */
@@ -107,12 +106,12 @@ export const figuresOf = (env: Environment): InboxFigures => {
   return { inboxRows: rows, inboxRow: rows === 0 && !isStale ? 0 : (env.tasks.now() - since) / 1_000 }
 }
 
-/** Completes `isOwner` before it takes the first row. `listed` is the last batch that any host has taken. */
+/** Opens `isOwner` before it takes the first row. `listed` is the last batch that any host has taken. */
 export const poll = (
   node: Node,
   table: Table,
   intervalMillis: number,
-  isOwner: Deferred.Deferred<void>,
+  isOwner: Microtask.Latch,
   listed: ReadonlyArray<Taken>
 ): Effect.Effect<never> => {
   const { env, env: { store, tasks, ticker } } = node
@@ -162,7 +161,7 @@ export const poll = (
       yield* checkOwner(node, table, store.isExclusive !== true)
       isChecked = true
       owners.add(env)
-      yield* Deferred.succeed(isOwner, undefined)
+      yield* isOwner.open
     }
     if (rows === 0 && !isBusy) return pause()
     // if the table cannot be read, the step crashes too, and operators see the relay as stuck

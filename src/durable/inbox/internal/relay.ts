@@ -41,8 +41,6 @@ export class Take extends Request("Take", {
 export class Identify extends Request("Identify", { success: Schema.String }) {}
 export class Wake extends Message("Wake") {}
 
-export { relayId }
-
 export const Relay = make(relayType, {
   messages: [],
   private: [Take, Identify, Wake],
