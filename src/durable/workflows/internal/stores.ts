@@ -36,23 +36,3 @@ export interface QueueStore {
   /** Surrounds the work on the item that this fiber has just taken. */
   watch<A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R>
 }
-
-export interface RateLimitStore {
-  /** Returns the count with these tokens, and the time that is left of the window. */
-  fixedWindow(key: string, options: {
-    readonly tokens: number
-    readonly limit: number | null
-    /** How long a new window lasts, and how much longer an open one. */
-    readonly opens: number
-    readonly extends: number
-  }): Effect.Effect<readonly [count: number, millis: number], Error>
-  /** Returns the tokens that are left, and the time since the last refill. Both were true `age` ago. */
-  tokenBucket(key: string, options: {
-    readonly tokens: number
-    readonly limit: number
-    readonly interval: number
-    readonly allowOverflow: boolean
-  }): Effect.Effect<readonly [tokens: number, millis: number, age: number], Error>
-  /** Lets the key's cooldown last for at least this time, and returns what is left of it. */
-  coolDown(key: string, millis: number): Effect.Effect<number, Error>
-}
