@@ -1,9 +1,11 @@
 /** The workers of one node: they wait for items, renew their leases, and report how each attempt has ended. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
+import { isDeadLetterCause, type PersistedQueueStore } from "effect/persistence/PersistedQueue"
 import * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
 import { withFiber } from "../../../../actor/internal/fiber.js"
@@ -12,7 +14,6 @@ import * as Standstill from "../../../../time/Standstill.js"
 import { type Target, targetOf } from "../../../actors/internal/calls/calls.js"
 import { textOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
-import type { QueueStore, TakeOptions } from "../stores.js"
 import { Claim, release } from "./Claim.js"
 import { type Lease, Queue, Take } from "./declaration.js"
 import { Loop } from "./Loop.js"
@@ -20,11 +21,19 @@ import type { Settings } from "./settings.js"
 import { Work } from "./Work.js"
 import { WorkerGroup } from "./WorkerGroup.js"
 
+type TakeOptions = Parameters<PersistedQueueStore["Service"]["take"]>[0]
+
 /** Effect's worker takes again at once after a failure. */
 const pauseMillis = 1_000
 
 /** A node forgets how its workers behave once they have used this many queues. */
 const maxLoops = 10_000
+
+/** Returns an error if this failure gives the item up at once. Effect wraps the error of the Schema. */
+const fatalIn = (cause: Cause.Cause<unknown>): Error | undefined =>
+  isDeadLetterCause(cause)
+    ? new Error("its worker cannot decode it", { cause: Reflect.get(Object(Cause.squash(cause)), "cause") })
+    : undefined
 
 export class Workers {
   /** By the name of a queue. Only one of its idle workers follows it, so a new item does not make all of them call. */
@@ -59,7 +68,8 @@ export class Workers {
     })
   }
 
-  take(node: Node, options: TakeOptions): ReturnType<QueueStore["take"]> {
+  /** The exit of the Scope is that of the attempt. */
+  take(node: Node, options: TakeOptions) {
     const { maxAttempts, name } = options
     const queue = targetOf(node, Queue, name)
     return Effect.uninterruptibleMask((restore) =>
@@ -86,7 +96,7 @@ export class Workers {
           return Effect.map(Standstill.finalizer(report), () => removals.forEach((remove) => remove()))
         })
         const { value }: { readonly value?: unknown } = JSON.parse(taken.element)
-        return { id: taken.id, attempt: taken.attempt, element: value }
+        return { id: taken.id, attempts: taken.attempt, element: value }
       })
     )
   }
@@ -122,6 +132,7 @@ export class Workers {
     )
   }
 
+  /** Surrounds the work on the item that this fiber has just taken. */
   watch<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     return withFiber((fiber) => this.works.get(fiber)?.run(effect) ?? effect)
   }
@@ -130,19 +141,20 @@ export class Workers {
     loop: Loop,
     { formerCalls, item: taken, queue }: Work,
     exit: Exit.Exit<unknown, unknown>,
-    { fatalIn, retryDelay }: TakeOptions
+    { retryDelay }: TakeOptions
   ) {
     if (Exit.isFailure(exit) && Cause.hasInterruptsOnly(exit.cause)) return release(queue, taken)
     const { attempt, id, key, lease } = taken
     return Effect.gen({ self: this }, function*() {
-      const fatal = Exit.isFailure(exit) ? fatalIn?.(exit.cause) : undefined
+      const fatal = Exit.isFailure(exit) ? fatalIn(exit.cause) : undefined
       const message = formerCalls !== undefined
         ? { outcome: "former calls" as const, cause: formerCalls.message, delay: 0 }
         : Exit.isFailure(exit)
         ? {
           outcome: "failure" as const,
           cause: textOf(fatal ?? exit.cause),
-          delay: fatal === undefined ? yield* retryDelay(attempt) : Infinity
+          // oxlint-disable-next-line house/use-fibers -- a store gets the durations as Effect has given them
+          delay: fatal === undefined ? Duration.toMillis(yield* retryDelay(attempt)) : Infinity
         }
         : { outcome: "success" as const, cause: "", delay: 0 }
       yield* loop.settle({ key, lease, ...message }, this.settings.lease)

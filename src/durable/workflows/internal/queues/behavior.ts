@@ -12,13 +12,11 @@ import { queuePrefix } from "../execution/data.js"
 import { notifyNeighbours } from "../neighbours.js"
 import { Queue, type Self, type State } from "./declaration.js"
 import { listItems } from "./listing.js"
-import { offer, withSchema } from "./offers.js"
 import { ReadAhead } from "./ReadAhead.js"
 import { servicesOf } from "./services.js"
 import type { Settings } from "./settings.js"
 import { Step } from "./Step.js"
 import { Suspects } from "./Suspects.js"
-import { Workers } from "./Workers.js"
 
 class CurrentGround extends Context.Service<CurrentGround, Ground>()("synod/ActorQueues/Ground") {}
 
@@ -75,17 +73,7 @@ export const behaviorOf = (settings: Settings) => {
   const attachment: Attachment = {
     insteadOfDiscard: "To stop an item, terminate its execution, or withdraw it as `synod actors due` shows",
     listItems,
-    servicesOn: (ground) => {
-      const workers = new Workers(settings)
-      const services = servicesOf({
-        offer: (options) => Effect.flatMap(ground.node, (node) => offer(node, options)),
-        withSchema,
-        enter: (home) => Effect.flatMap(ground.node, (node) => workers.enter(node, home)),
-        take: (options) => Effect.flatMap(ground.node, (node) => workers.take(node, options)),
-        watch: (work) => workers.watch(work)
-      })
-      return Context.add(services, CurrentGround, ground)
-    }
+    servicesOn: (ground) => Context.add(servicesOf(ground, settings), CurrentGround, ground)
   }
   return { ...behavior, attachment }
 }

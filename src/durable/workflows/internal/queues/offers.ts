@@ -1,7 +1,9 @@
 /** Adds an item to a queue. `DurableQueue.process` does that in the body of a workflow, and so again in each replay. */
 import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import type { PersistedQueueStore } from "effect/persistence/PersistedQueue"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import { call, targetOf } from "../../../actors/internal/calls/calls.js"
 import { unmarked } from "../../../actors/internal/calls/fromWork.js"
@@ -20,10 +22,11 @@ import { persistently } from "../retries.js"
 import { nested, watched } from "../run/operations.js"
 import { sceneOf } from "../run/Run.js"
 import { maxValueBytesOf } from "../settings.js"
-import type { OfferOptions } from "../stores.js"
 import { ask } from "./calls.js"
 import { Offer, Queue, Withdraw } from "./declaration.js"
 import { uniqueIdOf } from "./owners.js"
+
+type OfferOptions = Parameters<PersistedQueueStore["Service"]["offer"]>[0]
 
 /** The offer that a fiber makes. Effect gives a store only the encoded item, and takes no id from it. */
 class CurrentOffer extends Context.Service<CurrentOffer, {
@@ -32,6 +35,7 @@ class CurrentOffer extends Context.Service<CurrentOffer, {
   id?: string
 }>()("synod/ActorQueues/Offer") {}
 
+/** Surrounds an offer to a queue whose items have this Schema. Returns the id of the item. */
 export const withSchema = <E, R>(effect: Effect.Effect<string, E, R>, schema: unknown): Effect.Effect<string, E, R> =>
   Effect.suspend(() => {
     const current: typeof CurrentOffer.Service = { schema }
@@ -52,9 +56,7 @@ export class OfferFrequency extends Context.Service<OfferFrequency, Frequency>()
 ) {}
 
 /** Effect generates another id in each attempt, so the queue chooses one. */
-const sendWithoutId = Effect.fnUntraced(function*(node: Node, origin: Origin, options: OfferOptions, element: string) {
-  const { delay, name, reopens } = options
-  const message = new Offer({ key: "", id: "", element, delay, reopens, waiter: null })
+const sendWithoutId = Effect.fnUntraced(function*(node: Node, origin: Origin, name: string, message: Offer) {
   const frequency = Option.getOrUndefined(yield* Effect.serviceOption(OfferFrequency)) ?? {}
   const title = `the offer to the queue ${JSON.stringify(name)}`
   const wording = { title, line: (text: string) => `ActorQueues.offer(queue, item, ${text})`, keyName: "id" }
@@ -70,7 +72,10 @@ const sendWithoutId = Effect.fnUntraced(function*(node: Node, origin: Origin, op
 /** An item that cannot be stored is a defect, because `DurableQueue` would repeat a failure without end. */
 const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["waiter"]) =>
   Effect.flatMap(runningOrigin, (origin) => {
-    const { delay, element: value, id, isCustomId, name, reopens } = options
+    const { deduplicate, element: value, id, isCustomId, name } = options
+    // oxlint-disable-next-line house/use-fibers -- a store gets the durations as Effect has given them
+    const delay = Duration.toMillis(options.delay ?? Duration.zero)
+    const reopens = deduplicate === "untilExecuted"
     let element: string
     try {
       element = jsonWithin({ value }, maxValueBytesOf(node.env))
@@ -78,7 +83,7 @@ const send = (node: Node, options: OfferOptions, key: string, waiter: Offer["wai
       return Effect.die(new Error(`an item of the queue ${name} cannot be stored as JSON: ${briefOf(error)}`))
     }
     if (!isCustomId && waiter === null && origin?.job !== undefined) {
-      return sendWithoutId(node, origin, options, element)
+      return sendWithoutId(node, origin, name, new Offer({ key: "", id: "", element, delay, reopens, waiter }))
     }
 
     // the history of its execution remembers an item that has a waiter

@@ -1,11 +1,8 @@
-/** The persisted queues of Effect, as far as a store needs them. */
-/* oxlint-disable house/use-fibers -- a store gets the durations as Effect has given them */
+/** The persisted queues of Effect, on a store whose queues are actors. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import {
-  isDeadLetterCause,
   makeFactory,
   PersistedQueueError,
   PersistedQueueFactory,
@@ -13,18 +10,15 @@ import {
 } from "effect/persistence/PersistedQueue"
 import type * as Schema from "effect/Schema"
 import { storedCodec } from "../../../../network/codec/effect3/decoding.js"
-import type { QueueStore } from "../stores.js"
+import type { Ground } from "../../../actors/internal/attachments.js"
+import { offer, withSchema } from "./offers.js"
 import { ItemHeld } from "./origin.js"
+import type { Settings } from "./settings.js"
+import { Workers } from "./Workers.js"
 
 export type Services = PersistedQueueFactory | PersistedQueueStore
 
 const errorOf = (cause: Error) => new PersistedQueueError({ message: cause.message, cause })
-
-/** Effect wraps the error of the Schema. */
-const fatalIn = (cause: Cause.Cause<unknown>): Error | undefined =>
-  isDeadLetterCause(cause)
-    ? new Error("its worker cannot decode it", { cause: Reflect.get(Object(Cause.squash(cause)), "cause") })
-    : undefined
 
 const skippingHeld = <A, E, R>(take: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.catchCause(
@@ -38,30 +32,11 @@ const itemSchemas = new WeakMap<object, Schema.Top>()
 const itemSchemaOf = <S extends object>(schema: S): S =>
   itemSchemas.getOrInsertComputed(schema, () => storedCodec(schema, () => "unknown")) as never // it has the same values, and needs the same services
 
-export const servicesOf = (own: QueueStore): Context.Context<Services> => {
+export const servicesOf = (ground: Ground, settings: Settings): Context.Context<Services> => {
+  const workers = new Workers(settings)
   const store = PersistedQueueStore.of({
-    offer: ({ deduplicate, delay = Duration.zero, element, id, isCustomId, name }) =>
-      Effect.mapError(
-        own.offer({
-          name,
-          id,
-          isCustomId,
-          element,
-          delay: Duration.toMillis(delay),
-          reopens: deduplicate === "untilExecuted"
-        }),
-        errorOf
-      ),
-    take: ({ maxAttempts, name, retryDelay }) =>
-      own.take({
-        name,
-        maxAttempts,
-        retryDelay: (attempt) => Effect.map(retryDelay(attempt), Duration.toMillis),
-        fatalIn
-      }).pipe(Effect.mapBoth({
-        onFailure: errorOf,
-        onSuccess: ({ attempt, element, id }) => ({ id, element, attempts: attempt })
-      })),
+    offer: (options) => Effect.mapError(Effect.flatMap(ground.node, (node) => offer(node, options)), errorOf),
+    take: (options) => Effect.mapError(Effect.flatMap(ground.node, (node) => workers.take(node, options)), errorOf),
     // each item that has ended has a reminder that deletes it
     cleanup: () => Effect.void
   })
@@ -73,9 +48,12 @@ export const servicesOf = (own: QueueStore): Context.Context<Services> => {
         Effect.context<never>(),
         (queue, home) => ({
           ...queue,
-          offer: (...given) => own.withSchema(queue.offer(...given), options.schema),
+          offer: (...given) => withSchema(queue.offer(...given), options.schema),
           take: (f, ...rest) =>
-            Effect.andThen(own.enter(home), skippingHeld(queue.take((...item) => own.watch(f(...item)), ...rest)))
+            Effect.andThen(
+              Effect.flatMap(ground.node, (node) => workers.enter(node, home)),
+              skippingHeld(queue.take((...item) => workers.watch(f(...item)), ...rest))
+            )
         })
       )
   })
