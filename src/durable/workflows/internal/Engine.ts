@@ -6,7 +6,7 @@ import * as Microtask from "../../../fibers/Microtask.js"
 import type { Ground } from "../../actors/internal/attachments.js"
 import type { Environment } from "../../actors/internal/partition/Environment.js"
 import type { RunningWork } from "../../actors/internal/runtime/Shutdown.js"
-import { type AnyWorkflow, type Engine as WorkflowEngine, type Methods } from "./effectWorkflows.js"
+import { type AnyWorkflow, type Encoded, type Engine as WorkflowEngine } from "./effectWorkflows.js"
 import { metricsOf } from "./metrics.js"
 import type { Settings } from "./settings.js"
 
@@ -27,7 +27,7 @@ export const versionOf = (workflow: AnyWorkflow): number => {
 
 export interface Registration {
   readonly workflow: AnyWorkflow
-  readonly body: Parameters<Methods["register"]>[1]
+  readonly body: Parameters<Encoded["register"]>[1]
   /** The services of the workflow's layer. */
   readonly context: Context.Context<never>
   readonly engine: WorkflowEngine

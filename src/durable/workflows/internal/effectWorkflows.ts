@@ -7,16 +7,13 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import * as Option from "effect/Option"
 import * as Scheduler from "effect/Scheduler"
 import * as Schema from "effect/Schema"
-import type * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import * as Activity from "effect/workflow/Activity"
-import type * as DurableClock from "effect/workflow/DurableClock"
 import * as DurableDeferred from "effect/workflow/DurableDeferred"
 import * as Workflow from "effect/workflow/Workflow"
-import { makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
+import { type Encoded, makeUnsafe, WorkflowEngine, WorkflowInstance } from "effect/workflow/WorkflowEngine"
 import { withDigest } from "../../../fibers/digests.js"
 import { type FiberObserver, observing, type Services } from "../../../fibers/Surroundings.js"
 import { decodeJson } from "../../../network/codec/effect3/decoding.js"
@@ -25,7 +22,7 @@ import * as Clocks from "../../../time/Clocks.js"
 import { mayBeInterrupted } from "./finalizers.js"
 
 export { CaptureDefects, Complete, intoResult, SuspendOnFailure } from "effect/workflow/Workflow"
-export { WorkflowEngine, WorkflowInstance }
+export { type Encoded, WorkflowEngine, WorkflowInstance }
 
 export type AnyWorkflow = Workflow.Any
 export type AnyActivity = Activity.Any
@@ -178,52 +175,13 @@ export const CompletedDeferred = Context.Reference<AnyDeferred | undefined>("syn
   defaultValue: () => undefined
 })
 
-/** `Encoded` of Effect, without `Option`s and with one method for interruptions. `isPatient` is false if the caller limits its waiting. */
-export interface Methods {
-  register(
-    workflow: AnyWorkflow,
-    body: (payload: object, executionId: string) => Effect.Effect<unknown, unknown, WorkflowInstance | WorkflowEngine>
-  ): Effect.Effect<void, never, Scope.Scope>
-  execute(workflow: AnyWorkflow, options: {
-    readonly executionId: string
-    readonly payload: object
-    readonly discard: boolean
-    readonly detached?: boolean | undefined
-    readonly isPatient: boolean
-  }): Effect.Effect<Result | void>
-  poll(workflow: AnyWorkflow, executionId: string): Effect.Effect<Result | undefined>
-  awaitComplete(workflow: AnyWorkflow, executionId: string): Effect.Effect<void>
-  interrupt(workflow: AnyWorkflow, executionId: string, isUnsafe: boolean): Effect.Effect<void>
-  resume(workflow: AnyWorkflow, executionId: string): Effect.Effect<void>
-  activityExecute(activity: AnyActivity, attempt: number): Effect.Effect<Result, never, WorkflowInstance>
-  deferredResult(deferred: AnyDeferred): Effect.Effect<AnyExit | undefined, never, WorkflowInstance>
-  deferredDone(options: {
-    readonly workflowName: string
-    readonly executionId: string
-    readonly deferredName: string
-    readonly exit: AnyExit
-  }): Effect.Effect<void>
-  scheduleClock(clock: DurableClock.DurableClock): Effect.Effect<void>
-}
-
 /** The exit of a running `deferredDone` before Effect has encoded it, which drops the stacks of its defects. */
 export const CompletedExit = Context.Reference<Exit.Exit<unknown, unknown> | undefined>("synod/ActorWorkflows/Exit", {
   defaultValue: () => undefined
 })
 
-export const engineOf = (methods: Methods): Engine => {
-  const engine = makeUnsafe({
-    ...methods,
-    execute: (workflow, options) => {
-      const isPatient = workflow.suspendedRetrySchedule === undefined
-      return methods.execute(workflow, { ...options, isPatient }) as Effect.Effect<never> // a result, unless `discard` is set
-    },
-    poll: (workflow, executionId) => Effect.map(methods.poll(workflow, executionId), Option.fromUndefinedOr),
-    interrupt: (workflow, executionId) => methods.interrupt(workflow, executionId, false),
-    interruptUnsafe: (workflow, executionId) => methods.interrupt(workflow, executionId, true),
-    deferredResult: (deferred) => Effect.map(methods.deferredResult(deferred), Option.fromUndefinedOr),
-    scheduleClock: (_, { clock }) => methods.scheduleClock(clock)
-  })
+export const engineOf = (methods: Encoded): Engine => {
+  const engine = makeUnsafe(methods)
   return {
     ...engine,
     activityExecute: (activity, attempt) =>

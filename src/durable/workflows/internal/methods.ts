@@ -19,10 +19,10 @@ import {
   type AnyWorkflow,
   Complete,
   CompletedDeferred,
+  type Encoded,
   type Engine as WorkflowEngine,
   engineOf,
   type Instance,
-  type Methods,
   type Result,
   suspended,
   WorkflowInstance
@@ -151,35 +151,39 @@ const startDirectly = (engine: Engine, workflow: AnyWorkflow, actorId: string, r
     )
   })
 
-const execute =
-  (engine: Engine): Methods["execute"] => (workflow, { detached, discard, executionId, isPatient, payload }) =>
-    Effect.flatMap(engine.ground.node, ({ env }) =>
-      located((scene, instance) => {
-        const start = startOf(workflow, executionId, payload, maxValueBytesOf(env))
-        const { actorId, message, text, version } = start
-        if (scene !== undefined) {
-          const given = {
-            workflow,
-            actorId,
-            version,
-            payload: text,
-            isAwaited: !discard,
-            isDetached: detached === true
-          }
-          const child = Effect.suspend(() => operations.child(scene, instance, given))
-          if (scene.within === undefined) return child
-          if (discard) return inTransactionOr(env, "start", start, child)
-          return withFiber((fiber) => mayOnlyRead(fiber) ? refuseWrite(`the start of ${actorId}`) : child)
+const execute = (
+  engine: Engine,
+  workflow: AnyWorkflow,
+  { detached, discard, executionId, payload }: Parameters<Encoded["execute"]>[1]
+): Effect.Effect<Result | void> =>
+  Effect.flatMap(engine.ground.node, ({ env }) =>
+    located((scene, instance) => {
+      const start = startOf(workflow, executionId, payload, maxValueBytesOf(env))
+      const { actorId, message, text, version } = start
+      if (scene !== undefined) {
+        const given = {
+          workflow,
+          actorId,
+          version,
+          payload: text,
+          isAwaited: !discard,
+          isDetached: detached === true
         }
-        const started = Effect.flatMap(message, (request) => startDirectly(engine, workflow, actorId, request))
-        if (discard) return inTransactionOr(env, "start", start, Effect.asVoid(started))
-        return started.pipe(
-          Effect.flatMap((first) => unlessHeld(engine, actorId, follow(engine, actorId, first, !isPatient))),
-          Effect.flatMap((last) => resultOf(workflow, last))
-        )
-      }))
+        const child = Effect.suspend(() => operations.child(scene, instance, given))
+        if (scene.within === undefined) return child
+        if (discard) return inTransactionOr(env, "start", start, child)
+        return withFiber((fiber) => mayOnlyRead(fiber) ? refuseWrite(`the start of ${actorId}`) : child)
+      }
+      const started = Effect.flatMap(message, (request) => startDirectly(engine, workflow, actorId, request))
+      if (discard) return inTransactionOr(env, "start", start, Effect.asVoid(started))
+      const limitsWaiting = workflow.suspendedRetrySchedule !== undefined
+      return started.pipe(
+        Effect.flatMap((first) => unlessHeld(engine, actorId, follow(engine, actorId, first, limitsWaiting))),
+        Effect.flatMap((last) => resultOf(workflow, last))
+      )
+    }))
 
-const deferredDone = (engine: Engine, options: Parameters<Methods["deferredDone"]>[0]): Effect.Effect<void> =>
+const deferredDone = (engine: Engine, options: Parameters<Encoded["deferredDone"]>[0]): Effect.Effect<void> =>
   Effect.flatMap(Effect.zip(engine.ground.node, CompletedDeferred), ([{ env }, deferred]) =>
     located((scene) => {
       const { deferredName: name, exit } = options
@@ -201,6 +205,19 @@ const deferredDone = (engine: Engine, options: Parameters<Methods["deferredDone"
         : inTransactionOr(env, "signal", { actorId: addressOf(scene, actorId), message }, direct)
     }))
 
+const interrupt = (engine: Engine, workflow: AnyWorkflow, executionId: string, isUnsafe: boolean) =>
+  located((scene) => {
+    const actorId = idOf(workflow._tag, executionId)
+    const history = scene?.run.history
+    // Effect interrupts the children of an interrupted body, also those that a compensation starts. The actor has done it
+    const isLinked = history?.ending?.isInterrupted === true && history.started.get(keys.child(actorId)) === true
+    if (isLinked && !isUnsafe) return Effect.void
+    const request = new Interrupt({ isUnsafe })
+    const row = { actorId: addressOf(scene, actorId), message: Effect.succeed(request) }
+    const direct = Effect.asVoid(ask(engine, actorId, request))
+    return Effect.flatMap(engine.ground.node, ({ env }) => inTransactionOr(env, "interrupt", row, direct))
+  })
+
 /** Spares the first request for an old execution the wait for all aliases. The check of a deploy writes nothing. */
 const beginAliases = (engine: Engine, workflow: string): Effect.Effect<void> =>
   Effect.map(engine.ground.node, (node) => {
@@ -221,25 +238,18 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
           engine.ground.mode.outside(beginAliases(engine, workflow._tag)) ?? Effect.void
         )
       }),
-    execute: execute(engine),
-    poll: (workflow, id) => Effect.flatMap(askOf(workflow, id, new Look()), (summary) => resultOf(workflow, summary)),
+    execute: (workflow, options) => execute(engine, workflow, options) as Effect.Effect<never>, // a result, unless `discard` is set
+    poll: (workflow, id) =>
+      Effect.flatMap(askOf(workflow, id, new Look()), (summary) => resultOf(workflow, summary)).pipe(
+        Effect.map(Option.fromUndefinedOr)
+      ),
     awaitComplete: (workflow, executionId) => {
       const actorId = actorIdOf(workflow._tag, executionId)
       const first = ask(engine, actorId, new Look())
       return Effect.asVoid(Effect.flatMap(first, (summary) => follow(engine, actorId, summary, false)))
     },
-    interrupt: (workflow, executionId, isUnsafe) =>
-      located((scene) => {
-        const actorId = idOf(workflow._tag, executionId)
-        const history = scene?.run.history
-        // Effect interrupts the children of an interrupted body, also those that a compensation starts. The actor has done it
-        const isLinked = history?.ending?.isInterrupted === true && history.started.get(keys.child(actorId)) === true
-        if (isLinked && !isUnsafe) return Effect.void
-        const request = new Interrupt({ isUnsafe })
-        const row = { actorId: addressOf(scene, actorId), message: Effect.succeed(request) }
-        const direct = Effect.asVoid(ask(engine, actorId, request))
-        return Effect.flatMap(engine.ground.node, ({ env }) => inTransactionOr(env, "interrupt", row, direct))
-      }),
+    interrupt: (workflow, id) => interrupt(engine, workflow, id, false),
+    interruptUnsafe: (workflow, id) => interrupt(engine, workflow, id, true),
     resume: (workflow, id) => Effect.asVoid(askOf(workflow, id, new Resume({ force: false }))),
     activityExecute: (given, attempt) =>
       inBody("an activity", (scene, instance) => {
@@ -249,11 +259,11 @@ export const workflowEngineOf = (engine: Engine): WorkflowEngine => {
     deferredResult: (deferred) =>
       inBody("a wait for a deferred", (scene, instance) => {
         checked("the name of the deferred", deferred.name)
-        return operations.deferred(scene, instance, deferred)
+        return Effect.map(operations.deferred(scene, instance, deferred), Option.fromUndefinedOr)
       }),
     deferredDone: (given) =>
       Effect.flatMap(resultOfItem(given.deferredName, given.exit), (exit) => deferredDone(engine, { ...given, exit })),
-    scheduleClock: ({ deferred, duration }) =>
+    scheduleClock: (_, { clock: { deferred, duration } }) =>
       inBody("a durable clock", (scene, instance) => {
         checked("the name of the clock", deferred.name)
         return operations.clock(scene, instance, deferred.name, clampedMillis(duration))

@@ -4,7 +4,7 @@ import type * as Schema from "effect/Schema"
 import type { DurableDeferred } from "effect/workflow/DurableDeferred"
 import { briefOf } from "../../actors/internal/errors.js"
 import { type Detail, details } from "./defects.js"
-import { type AnyDeferred, type AnyWorkflow, checkExit, type Methods } from "./effectWorkflows.js"
+import { type AnyDeferred, type AnyWorkflow, checkExit, type Encoded } from "./effectWorkflows.js"
 import { versionOf } from "./Engine.js"
 import { actorIdOf, edition } from "./execution/data.js"
 import { Signal, Start } from "./execution/declaration.js"
@@ -44,7 +44,7 @@ export const allowExtraSignals = <S extends Schema.Top, E extends Schema.Top>(
 
 /** `exit` is encoded. Without its `deferred`, it is not checked against the Schemas. */
 export const signalOf = (
-  { deferredName, executionId, exit, workflowName }: Parameters<Methods["deferredDone"]>[0],
+  { deferredName, executionId, exit, workflowName }: Parameters<Encoded["deferredDone"]>[0],
   deferred: AnyDeferred | undefined,
   maxBytes: number,
   detail: Detail = details.none
