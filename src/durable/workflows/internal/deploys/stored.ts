@@ -1,20 +1,19 @@
 /** Reads executions from the store itself. That wakes no actor and needs no host, so it also works on a restored backup. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { readValue, targetOf } from "../../../actors/internal/calls/calls.js"
+import { targetOf } from "../../../actors/internal/calls/calls.js"
 import { briefOf, OperationRefused } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
-import { actorRow } from "../../../actors/internal/rows/records.js"
 import { addressOf, part } from "../../../actors/internal/rows/rowKeys.js"
-import { typeOf } from "../../../actors/internal/schemas/ActorType.js"
 import { rowsOf } from "../../../actors/internal/stores/listings.js"
 import type { ActorStoreError } from "../../../actors/internal/stores/types.js"
-import { hasEnded, type State, typeName } from "../execution/data.js"
+import { hasEnded, typeName } from "../execution/data.js"
 import { Execution } from "../execution/declaration.js"
-import { type Collections, historyOf } from "../operations/stored.js"
+import { type Collections, executionIn } from "../operations/collections.js"
+import { historyOf } from "../operations/stored.js"
 
 /** An execution that has started and not ended. */
-export interface Open extends Omit<Collections, "target"> {
+export interface Open extends Collections {
   readonly actorId: string
 }
 
@@ -25,12 +24,11 @@ export interface Unreadable {
 
 /** Returns undefined unless the row of an actor has an open execution. Dies if it cannot be read. */
 const openIn = Effect.fnUntraced(function*(node: Node, row: Uint8Array | undefined) {
-  if (row === undefined) return undefined
-  const { collections = [], id: actorId, state: value } = actorRow.decode(row)
-  if (value === undefined) return undefined
-  const state = (yield* readValue(node, typeOf(Execution.declared), "state", value, actorId)) as State // its Schema has decoded it
-  if (state.status === "absent" || state.status === "early" || hasEnded(state.status)) return undefined
-  return { actorId, state, collections } satisfies Open
+  const found = yield* executionIn(node, row)
+  if (found === undefined) return undefined
+  const { status } = found.state
+  if (status === "absent" || status === "early" || hasEnded(status)) return undefined
+  return { ...found, actorId: found.target.id } satisfies Open
 })
 
 /**

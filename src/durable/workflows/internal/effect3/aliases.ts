@@ -7,21 +7,20 @@
  * counts for as long as the old id has an execution or a mark.
  */
 import * as Effect from "effect/Effect"
-import { readValue, targetOf } from "../../../actors/internal/calls/calls.js"
+import { targetOf } from "../../../actors/internal/calls/calls.js"
 import { briefOf } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import type { Environment } from "../../../actors/internal/partition/Environment.js"
-import { actorRow, collectionRow } from "../../../actors/internal/rows/records.js"
-import { generationPrefix, part, purgedKey } from "../../../actors/internal/rows/rowKeys.js"
-import { beyondAll, intervalOf } from "../../../actors/internal/rows/sortKeys.js"
-import { entryOf } from "../../../actors/internal/schemas/ActorType.js"
+import { actorRow } from "../../../actors/internal/rows/records.js"
+import { part, purgedKey } from "../../../actors/internal/rows/rowKeys.js"
+import { beyondAll } from "../../../actors/internal/rows/sortKeys.js"
 import type { ActorStoreError } from "../../../actors/internal/stores/types.js"
 import { Client } from "../client.js"
 import type { Engine } from "../Engine.js"
-import { actorIdOf, executionIdIn, hasEnded, type State, typeName, workflowIn } from "../execution/data.js"
+import { actorIdOf, executionIdIn, hasEnded, typeName, workflowIn } from "../execution/data.js"
 import { Execution } from "../execution/declaration.js"
 import { executionIdOf } from "../execution/ids.js"
-import { type Collections, valuesOf } from "../operations/collections.js"
+import { type Collections, executionIn, valueAt, valuesOf } from "../operations/collections.js"
 import { computedKeyOf, plainKeyOf } from "./keys.js"
 import { AddAliases, isComplete, keeperOf, type Progress } from "./messages.js"
 
@@ -33,14 +32,6 @@ const maxPrefixLength = 208
 /** The passes of each node by their workflows. One that has failed keeps its cause. */
 const passes = new WeakMap<Environment, Map<string, { isRunning: boolean; obstacle?: string | undefined }>>()
 
-const decoded = Effect.fnUntraced(function*(node: Node, value: Uint8Array) {
-  const { collections = [], id, state: stored } = actorRow.decode(value)
-  if (stored === undefined) return undefined
-  const target = targetOf(node, Execution, id)
-  const state = (yield* readValue(node, target.type, "state", stored, id)) as State // its Schema has decoded it
-  return { target, state, collections } satisfies Collections
-})
-
 /** Sees each step that was answered before. `hasMark` is true if only the mark of an execution is left. */
 export const readActor = Effect.fnUntraced(function*(node: Node, actorId: string) {
   const { env: { store } } = node
@@ -51,7 +42,7 @@ export const readActor = Effect.fnUntraced(function*(node: Node, actorId: string
   )
   const last = own ?? tombstone
   return {
-    found: own && (yield* decoded(node, own)),
+    found: yield* executionIn(node, own),
     hasMark: last !== undefined && actorRow.decode(last).mark !== undefined
   }
 })
@@ -64,16 +55,9 @@ export const aliasOf = Effect.fnUntraced(function*(node: Node, actorId: string) 
   const head = keeper?.collections.find(({ name }) => name === "aliases")
   if (keeper === undefined || head === undefined) return { isKnown, oldId: undefined }
 
-  const { id, partition, type } = keeper.target
-  const prefix = generationPrefix(head.generation)
-  const bounds = { limit: 1, equals: executionIdIn(actorId) }
-  const { after, before } = intervalOf(bounds)
-  const range = { table: "actors", partition, after: prefix + after, before: prefix + before, limit: 1 } as const
-  const [page] = yield* node.env.store.scan([range])
-  const [, value] = page!.rows[0] ?? []
-  if (value === undefined) return { isKnown, oldId: undefined }
-  const row = yield* readValue(node, type, "collection", { ...collectionRow.decode(value), tag: "aliases" }, id)
-  return { isKnown: true, oldId: actorIdOf(workflow, entryOf(row)[1] as string) } // its Schema has decoded it
+  const old = yield* valueAt(keeper.target, "aliases", head.generation, executionIdIn(actorId))
+  if (old === undefined) return { isKnown, oldId: undefined }
+  return { isKnown: true, oldId: actorIdOf(workflow, old as string) } // its Schema has decoded it
 })
 
 /** Lets this node write the missing aliases of a workflow in the background. Returns what keeps requests waiting. */
@@ -121,7 +105,7 @@ const continuePass = Effect.fnUntraced(function*(engine: Engine, node: Node, wor
 
 /** An execution that has only signals gets its alias from its start. One that cannot be read can get no request either. */
 const aliasesIn = Effect.fnUntraced(function*(engine: Engine, node: Node, workflow: string, value: Uint8Array) {
-  const stored = yield* Effect.catchDefect(Effect.suspend(() => decoded(node, value)), () => Effect.succeed(undefined))
+  const stored = yield* Effect.catchDefect(executionIn(node, value), () => Effect.succeed(undefined))
   if (stored?.state.workflow !== workflow || stored.state.edition !== 3 || stored.state.version === 0) return []
   const key = stored.state.key ?? (yield* keyOf(engine, stored))
   return key === undefined ? [] : [{ newId: executionIdOf(workflow, key), oldId: executionIdIn(stored.target.id) }]

@@ -2,14 +2,16 @@
 import * as Effect from "effect/Effect"
 import type { Range } from "../../../../actor/declare/internal/collections.js"
 import type { ExecutionName } from "../../../../cluster/contract/actors/executions.js"
-import { readValue, type Target } from "../../../actors/internal/calls/calls.js"
+import { readValue, type Target, targetOf } from "../../../actors/internal/calls/calls.js"
 import { OperationRefused, textOf } from "../../../actors/internal/errors.js"
-import { collectionRow } from "../../../actors/internal/rows/records.js"
+import type { Node } from "../../../actors/internal/node.js"
+import { actorRow, collectionRow } from "../../../actors/internal/rows/records.js"
 import { generationPrefix } from "../../../actors/internal/rows/rowKeys.js"
 import { beyondAll, intervalOf } from "../../../actors/internal/rows/sortKeys.js"
 import { entryOf } from "../../../actors/internal/schemas/ActorType.js"
 import type { ActorStoreError } from "../../../actors/internal/stores/types.js"
 import { type Entry, executionIdIn, quote, type State, workflowIn } from "../execution/data.js"
+import { Execution } from "../execution/declaration.js"
 
 export type Reading<A> = Effect.Effect<A, ActorStoreError | OperationRefused>
 
@@ -43,6 +45,29 @@ export const orUnreadable = <A>({ id }: Target, read: Reading<A>): Reading<A> =>
     read,
     (error) => Effect.fail(conflict(`this node cannot read ${subjectOf(nameIn(id))}: ${textOf(error)}`))
   )
+
+/** Decodes the row of an execution's actor. Returns undefined if it has no state. Dies if it cannot be read. */
+export const executionIn = Effect.fnUntraced(function*(node: Node, row: Uint8Array | undefined) {
+  if (row === undefined) return undefined
+  const { collections = [], id, state: stored } = actorRow.decode(row)
+  if (stored === undefined) return undefined
+  const target = targetOf(node, Execution, id)
+  const state = (yield* readValue(node, target.type, "state", stored, id)) as State // its Schema has decoded it
+  return { target, state, collections } satisfies Collections
+})
+
+/** Returns the value under a key in a map of any actor, or undefined. */
+export const valueAt = Effect.fnUntraced(function*(target: Target, tag: string, generation: string, key: string) {
+  const { id, node, partition, type } = target
+  const prefix = generationPrefix(generation)
+  const bounds = { equals: key, limit: 1 }
+  const { after, before } = intervalOf(bounds)
+  const range = { table: "actors", partition, after: prefix + after, before: prefix + before, limit: 1 } as const
+  const [page] = yield* node.env.store.scan([range])
+  const [, value] = page!.rows[0] ?? []
+  if (value === undefined) return undefined
+  return entryOf(yield* readValue(node, type, "collection", { ...collectionRow.decode(value), tag }, id))[1]
+})
 
 /** Returns at most `limit` values of a collection. `from` is a position of the history. */
 export const valuesOf = <Name extends keyof Rows>(

@@ -3,14 +3,13 @@ import * as Effect from "effect/Effect"
 import type { AnyRequest, Success, Tagged } from "../../../../actor/Actor.js"
 import type { ExecutionName } from "../../../../cluster/contract/actors/executions.js"
 import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
-import { call, readValue, targetOf } from "../../../actors/internal/calls/calls.js"
+import { call, targetOf } from "../../../actors/internal/calls/calls.js"
 import { deliverWaiting } from "../../../actors/internal/calls/deliverWaiting.js"
 import { hasHadEffect3 } from "../../../actors/internal/deploys/workflowEditions.js"
 import { briefOf, OperationRefused, type Refused, type StepFailed } from "../../../actors/internal/errors.js"
 import type { Node } from "../../../actors/internal/node.js"
 import { invalid } from "../../../actors/internal/operations/values.js"
 import { pauseKeyOf } from "../../../actors/internal/partition/Pauses.js"
-import { actorRow } from "../../../actors/internal/rows/records.js"
 import { eachAttempt } from "../../../actors/internal/runtime/callOptions.js"
 import { Client } from "../client.js"
 import { aliasOf, readActor } from "../effect3/aliases.js"
@@ -18,7 +17,16 @@ import { actorIdOf, type Entry, type State } from "../execution/data.js"
 import { Execution, type Interrupt, Look, type Terminate } from "../execution/declaration.js"
 import { executionIdOf, oldIdOf } from "../execution/ids.js"
 import { maxNameLength } from "../settings.js"
-import { type Collections, conflict, nameIn, orUnreadable, type Reading, subjectOf, valuesOf } from "./collections.js"
+import {
+  type Collections,
+  conflict,
+  executionIn,
+  nameIn,
+  orUnreadable,
+  type Reading,
+  subjectOf,
+  valuesOf
+} from "./collections.js"
 
 export { type Collections, conflict, nameIn, subjectOf, valuesOf }
 
@@ -48,20 +56,17 @@ export const findStored = (node: Node, name: ExecutionName): Reading<Stored | un
     const { store } = node.env
     yield* Effect.andThen(checkName(name.workflow), checkName(name.executionId))
     const target = targetOf(node, Execution, actorIdOf(name.workflow, name.executionId))
-    const { id, key, partition, type } = target
+    const { key, partition } = target
     yield* store.coordinate([], [])
     const [value, pause] = yield* store.get([
       { table: "actors", partition, key },
       { table: "counters", partition, key: pauseKeyOf(key) }
     ])
-    const decode = Effect.gen(function*() {
-      const row = value && actorRow.decode(value)
-      const state = row?.state && ((yield* readValue(node, type, "state", row.state, id)) as State) // its Schema has decoded it
-      if (state === undefined || state.status === "absent") return undefined
-      const { collections = [] } = row!
-      return { target, state: { ...state, status: state.status }, isPaused: pause !== undefined, collections }
-    })
-    return yield* orUnreadable(target, decode)
+    const found = yield* orUnreadable(target, executionIn(node, value))
+    if (found === undefined) return undefined
+    const { collections, state } = found
+    if (state.status === "absent") return undefined
+    return { target, state: { ...state, status: state.status }, isPaused: pause !== undefined, collections }
   })
 
 /** Prefers an execution that has started to signals that wait under the other id of its key. */

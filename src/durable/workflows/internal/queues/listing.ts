@@ -3,15 +3,12 @@ import * as Effect from "effect/Effect"
 import { hasProperty } from "effect/Predicate"
 import type { QueueItem } from "../../../../cluster/contract/actors/data.js"
 import { type Attachment, findWorkflows } from "../../../actors/internal/attachments.js"
-import { readValue, type Target, targetOf } from "../../../actors/internal/calls/calls.js"
+import { type Target, targetOf } from "../../../actors/internal/calls/calls.js"
 import type { Node } from "../../../actors/internal/node.js"
 import * as pages from "../../../actors/internal/operations/pages.js"
 import { maxListedBytes } from "../../../actors/internal/operations/values.js"
-import { collectionRow } from "../../../actors/internal/rows/records.js"
-import { generationPrefix } from "../../../actors/internal/rows/rowKeys.js"
-import { intervalOf } from "../../../actors/internal/rows/sortKeys.js"
-import { entryOf } from "../../../actors/internal/schemas/ActorType.js"
 import { queuePrefix } from "../execution/data.js"
+import { valueAt } from "../operations/collections.js"
 import { type Item, Queue } from "./declaration.js"
 
 /** A page has items of one queue. Its cursor joins that of the queues with that of the rows. */
@@ -42,7 +39,7 @@ export const listItems: NonNullable<Attachment["listItems"]> = Effect.fnUntraced
 
 /** Returns nothing for a row that is no item, and for an item that no worker will begin. */
 const describe = Effect.fnUntraced(function*(queue: Target, generation: string, key: string, element: string) {
-  const item = yield* findItem(queue, generation, key)
+  const item = (yield* valueAt(queue, "items", generation, key)) as Item | undefined // its Schema has decoded it
   if (item === undefined || item.isWithdrawn === true) return []
   const { id, waiter } = item
   const workflows = findWorkflows(queue.node, "")
@@ -58,17 +55,4 @@ const describe = Effect.fnUntraced(function*(queue: Target, generation: string, 
     json: json.length > maxListedBytes ? null : json
   }
   return [execution === undefined ? listed : { ...listed, execution }]
-})
-
-const findItem = Effect.fnUntraced(function*({ id, node, partition, type }: Target, generation: string, key: string) {
-  const prefix = generationPrefix(generation)
-  const bounds = { equals: key, limit: 1 }
-  const { after, before } = intervalOf(bounds)
-  const [page] = yield* node.env.store.scan([
-    { table: "actors", partition, after: prefix + after, before: prefix + before, limit: 1 }
-  ])
-  const [row] = page!.rows
-  if (row === undefined) return undefined
-  const map = yield* readValue(node, type, "collection", { ...collectionRow.decode(row[1]), tag: "items" }, id)
-  return entryOf(map)[1] as Item // its Schema has decoded it
 })
