@@ -24,6 +24,20 @@ const mayHaveOvertaken: Partial<Record<string, (answer: unknown) => boolean>> = 
   Signal: (refusal) => refusal !== null
 }
 
+/** Polls an actor until an event that `counts` has followed the one with the number `after`, or may have. Returns a later number. */
+export const pollEvent = (target: Target, after: number, counts: (event: unknown) => boolean) => {
+  const from = (number: number): Effect.Effect<number, EventsLost | Refused> =>
+    Effect.flatMap(nextEvents(target, number, true), ([numbered, last]) => {
+      const found = numbered.find(({ event }) => counts(event))
+      return found === undefined ? from(last) : Effect.succeed(found.number)
+    })
+  const first = Effect.catch(
+    from(after),
+    (error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error)
+  )
+  return persistently(first, { isOver: () => target.node.caller.problem !== undefined })
+}
+
 export class Client {
   readonly target: Target
 
@@ -95,7 +109,8 @@ export class Client {
   awaitEvent(after: number, kinds: ReadonlyArray<Event>): Effect.Effect<number> {
     return Effect.suspend(() => {
       const here = listenHere(this.target)
-      if (here === undefined) return this.poll(after, kinds)
+      const counts = (event: unknown) => kinds.some((kind) => kind === event)
+      if (here === undefined) return Effect.orDie(pollEvent(this.target, after, counts))
       const next = Effect.flatMap(
         this.ask(new Look()),
         ({ event }) => event > after ? Effect.succeed(event) : Effect.as(here.change, undefined)
@@ -105,18 +120,5 @@ export class Client {
         (event) => event === undefined ? this.awaitEvent(after, kinds) : Effect.succeed(event)
       )
     })
-  }
-
-  private poll(after: number, kinds: ReadonlyArray<Event>): Effect.Effect<number> {
-    const from = (number: number): Effect.Effect<number, EventsLost | Refused> =>
-      Effect.flatMap(nextEvents(this.target, number, true), ([numbered, last]) => {
-        const found = numbered.find(({ event }) => kinds.some((kind) => kind === event))
-        return found === undefined ? from(last) : Effect.succeed(found.number)
-      })
-    const first = Effect.catch(
-      from(after),
-      (error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error)
-    )
-    return Effect.orDie(persistently(first, { isOver: this.hasStopped }))
   }
 }

@@ -1,11 +1,8 @@
 /** How a worker waits for an item, and gives one back. */
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Target } from "../../../actors/internal/calls/calls.js"
-import { EventsLost } from "../../../actors/internal/errors.js"
-import { events } from "../../../actors/internal/events/subscriptions.js"
+import { pollEvent } from "../client.js"
 import { listenHere } from "../neighbours.js"
 import { persistently } from "../retries.js"
 import { ask } from "./calls.js"
@@ -14,23 +11,9 @@ import { type Lease, Settle, type Take } from "./declaration.js"
 /** How long a worker that stops waits for its queue. The end of its lease frees the item otherwise. */
 const releaseMillis = 5_000
 
-/** Repeats a call for as long as the node runs. */
-const patiently = <A, E>({ node }: Target, call: Effect.Effect<A, E>) =>
-  persistently(call, { isOver: () => node.caller.problem !== undefined })
-
 export const release = (queue: Target, { key, lease }: Lease, delay = 0): Effect.Effect<void> =>
   Effect.ignore(
     ask(queue, new Settle({ key, lease, outcome: "interruption", cause: "", delay }), { timeout: releaseMillis })
-  )
-
-/** Waits for an event after this one, and returns its number. */
-const nextEvent = (queue: Target, after: number): Effect.Effect<number, Error> =>
-  patiently(
-    queue,
-    Stream.runHead(events(queue, after, true)).pipe(
-      Effect.map((found) => Option.getOrThrow(found).number), // the stream has no end
-      Effect.catch((error) => error instanceof EventsLost ? Effect.succeed(error.last) : Effect.fail(error))
-    )
   )
 
 /** One worker's wait for an item. Its calls outlast its interruption, so that it can give back what they take. */
@@ -50,16 +33,16 @@ export class Claim {
       this.last = Effect.flatten(Effect.flatten(Microtask.awaitFiber(fiber)))
       return this.last
     })
-    const { shutdown } = this.queue.node.env
+    const { caller, env: { shutdown } } = this.queue.node
     const take = () => this.isHeld() ? Effect.succeed(null) : Effect.flatten(Effect.uninterruptible(begin))
-    return patiently(this.queue, Effect.flatMap(shutdown.awaitOpen, take))
+    return persistently(Effect.flatMap(shutdown.awaitOpen, take), { isOver: () => caller.problem !== undefined })
   })
 
   /** Returns null if the worker is held, so that another one can follow the queue. */
   readonly wait: Effect.Effect<Lease | null, Error> = Effect.suspend(() => {
     const here = listenHere(this.queue)
     const poll = () =>
-      Effect.map(nextEvent(this.queue, this.event), (event) => {
+      Effect.map(pollEvent(this.queue, this.event, () => true), (event) => {
         this.event = event
       })
     return this.once.pipe(
