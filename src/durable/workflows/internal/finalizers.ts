@@ -20,15 +20,10 @@ export const intercept = (
   Object.assign(scope, { state: { _tag: "Open", finalizers } })
 }
 
-interface State {
-  readonly _tag: string
-  readonly finalizer?: unknown
-  readonly finalizers?: ReadonlyMap<unknown, unknown> | undefined
-}
-
 /** The finalizer that `intercept` adds does not count. Effect keeps a single one outside of the map. */
 export const hasFinalizers = (scope: Scope.Scope): boolean => {
-  const state: State = Reflect.get(scope, "state")
+  const { state } = scope
+  if (state._tag !== "Open") return false
   return state.finalizer !== undefined || [...state.finalizers?.keys() ?? []].some((key) => key !== scope)
 }
 

@@ -11,25 +11,19 @@ import { workflowIn } from "../execution/data.js"
 import { type Finalizer, intercept } from "../finalizers.js"
 import { sceneOf, scopeOf } from "./Run.js"
 
-/** The private state that `intercept` also uses. Effect makes the map for the second finalizer. */
-interface State {
-  readonly _tag: "Empty" | "Open" | "Closed"
-  readonly finalizers?: Map<unknown, Finalizer> | undefined
-}
-
 const guarded = new WeakSet<Scope.Scope>()
-
-const stateOf = (scope: Scope.Scope): State => Reflect.get(scope, "state")
 
 /** Call it before each operation of a fiber whose run is ahead. Effect does not tell when it opens a Scope. */
 export const guardScopeOf = (fiber: AnyFiber): void => {
   const scope = scopeOf(fiber)
   if (scope === undefined || guarded.has(scope)) return
   guarded.add(scope)
-  if (stateOf(scope)._tag === "Closed") return
-  if (stateOf(scope)._tag === "Empty") return intercept(scope, afterWrite)
-  if (stateOf(scope).finalizers === undefined) Effect.runSync(Scope.addFinalizer(scope, Effect.void))
-  const finalizers = stateOf(scope).finalizers!
+  const { state } = scope
+  if (state._tag === "Closed") return
+  if (state._tag === "Empty") return intercept(scope, afterWrite)
+  // Effect makes the map for the second finalizer
+  if (state.finalizers === undefined) Effect.runSync(Scope.addFinalizer(scope, Effect.void))
+  const finalizers = state.finalizers!
   const set = finalizers.set.bind(finalizers)
   finalizers.set = (key, finalizer) => set(key, afterWrite(finalizer))
 }
