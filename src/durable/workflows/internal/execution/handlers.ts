@@ -9,7 +9,6 @@ import { blockReasonOf } from "../../../../services/internal/storedSentences.js"
 import { countedSuffix } from "../../../actors/internal/jobs/callKeys.js"
 import { hashed } from "../../../actors/internal/rows/rowKeys.js"
 import { addDeadLetter } from "../../../actors/internal/step/deadLetters.js"
-import { CurrentOrigin } from "../../../actors/internal/step/Origin.js"
 import { draftOf } from "../../../actors/internal/step/self.js"
 import { reviewPointer } from "../effect3/routing.js"
 import { defectExit, describeExit, hasDefects, interruptedExit, isSuccess, voidExit } from "../exits.js"
@@ -153,13 +152,6 @@ const refusalOf = (step: Step, size: number): string | null => {
 const count = (step: Step, entry: Entry): void =>
   step.set({ signals: step.state.signals + 1, signalBytes: step.state.signalBytes + sizeOf(entry) })
 
-/** Nobody gets the answer to a send, so a refused one becomes a dead letter. */
-const refuse = Effect.fnUntraced(function*(name: string, reason: string) {
-  const origin = Option.getOrUndefined(yield* Effect.serviceOption(CurrentOrigin))
-  if (origin?.isOfSend === true) throw new Error(`the signal ${name} is refused, because ${reason}`)
-  return reason
-})
-
 /** True if it has begun to wait for a signal before this host has taken it over. Its code may have changed since. */
 const isInherited = ({ circumstances: { env, mode, now }, self, state }: Step): boolean => {
   const since = mode.forOperators(awaitedSince(state))
@@ -179,7 +171,9 @@ export const signal = Effect.fnUntraced(function*(step: Step, message: messages.
     return null
   }
   const refusal = step.state.waits.includes(key) ? null : refusalOf(step, sizeOf(entry))
-  if (refusal !== null) return yield* refuse(name, refusal)
+  // nobody gets the answer to a send, so a refused one becomes a dead letter
+  if (refusal !== null && step.isSent) throw new Error(`the signal ${name} is refused, because ${refusal}`)
+  if (refusal !== null) return refusal
   if (step.state.status === "absent") {
     step.set({ status: "early", edition })
     step.expireAfter(step.circumstances.settings.earlySignalLifetime)
