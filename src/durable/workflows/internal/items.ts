@@ -2,7 +2,6 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import { defectsOf, errorsOf } from "../../../fibers/Causes.js"
 import { CurrentOrigin } from "../../actors/internal/step/Origin.js"
@@ -19,7 +18,7 @@ export const resultOfItem = (deferred: string, encoded: AnyExit): Effect.Effect<
     withFiber((fiber): Effect.Effect<AnyExit> => {
       const defects = original?._tag === "Failure" ? [...defectsOf(original.cause)] : []
       // a refused call is no result, whatever its worker has made of it
-      const misuse = Option.getOrUndefined(Context.getOption(fiber.context, CurrentOrigin))?.misuse
+      const misuse = Context.getOrUndefined(fiber.context, CurrentOrigin)?.misuse
       if (misuse !== undefined) return Effect.die(misuse)
       if (!deferred.startsWith(queuePrefix) || encoded._tag === "Success" || defects.length === 0) {
         return Effect.succeed(encoded)

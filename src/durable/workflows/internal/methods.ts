@@ -46,7 +46,7 @@ import { subjectOf } from "./transitions.js"
 
 const inScene = <A>(f: (scene: Scene | undefined, instance: Instance) => Effect.Effect<A>): Effect.Effect<A> =>
   withFiber((fiber) => {
-    const instance = Option.getOrUndefined(Context.getOption(fiber.context, WorkflowInstance))
+    const instance = Context.getOrUndefined(fiber.context, WorkflowInstance)
     return f(sceneOf(fiber), instance!) // a scene has one
   })
 

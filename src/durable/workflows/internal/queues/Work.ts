@@ -50,7 +50,7 @@ const outliveChildren = (worker: AnyFiber): Effect.Effect<void> =>
 
 /** True in a running handler, job or activity. Their timeouts and cancellations interrupt at once. */
 const isInOtherWork = (fiber: AnyFiber): boolean =>
-  Option.exists(Context.getOption(fiber.context, CurrentOrigin), ({ isEnded }) => !isEnded)
+  Context.getOrUndefined(fiber.context, CurrentOrigin)?.isEnded === false
 
 export class Work implements Running {
   /** How the work has ended. The worker itself may have been interrupted before that. */

@@ -5,7 +5,6 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import { withFiber } from "../../../../actor/internal/fiber.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
@@ -46,7 +45,7 @@ export class WorkerGroup {
    */
   private readonly close: Effect.Effect<void> = withFiber((fiber) => {
     const { shutdown, tasks } = this.node.env
-    const goesOn = Option.isSome(Context.getOption(fiber.context, DurableActors))
+    const goesOn = Context.getOrUndefined(fiber.context, DurableActors) !== undefined
     this.isHeld = true
     this.open.closeUnsafe()
     // a worker may outlast this Scope

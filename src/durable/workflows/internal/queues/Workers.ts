@@ -4,7 +4,6 @@ import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import { isDeadLetterCause, type PersistedQueueStore } from "effect/persistence/PersistedQueue"
 import * as Scope from "effect/Scope"
 import * as Semaphore from "effect/Semaphore"
@@ -58,7 +57,7 @@ export class Workers {
   /** A worker belongs to its present Scope. That may last for only one item, so it also belongs to the one in which its queue was made. */
   enter(node: Node, home: Context.Context<never>): Effect.Effect<void> {
     return withFiber((fiber) => {
-      const scopes = [home, fiber.context].flatMap((context) => Option.toArray(Context.getOption(context, Scope.Scope)))
+      const scopes = [home, fiber.context].flatMap((context) => Context.getOrUndefined(context, Scope.Scope) ?? [])
       const groups = [...new Set(scopes)].map((scope) =>
         this.byScope.getOrInsertComputed(scope, () => new WorkerGroup(node, scope))
       )

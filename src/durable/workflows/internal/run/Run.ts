@@ -6,7 +6,6 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
@@ -79,11 +78,9 @@ export interface Receiver extends Pick<Scene, "within"> {
 export class CurrentScene extends Context.Service<CurrentScene, Scene>()("synod/ActorWorkflows/Scene") {}
 Requests.addService(CurrentScene)
 
-export const sceneOf = (fiber: AnyFiber): Scene | undefined =>
-  Option.getOrUndefined(Context.getOption(fiber.context, CurrentScene))
+export const sceneOf = (fiber: AnyFiber): Scene | undefined => Context.getOrUndefined(fiber.context, CurrentScene)
 
-export const scopeOf = (fiber: AnyFiber): Scope.Scope | undefined =>
-  Option.getOrUndefined(Context.getOption(fiber.context, Scope.Scope))
+export const scopeOf = (fiber: AnyFiber): Scope.Scope | undefined => Context.getOrUndefined(fiber.context, Scope.Scope)
 
 export class Run {
   /** Only `enter` changes it. */

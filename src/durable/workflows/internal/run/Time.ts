@@ -11,7 +11,6 @@ import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as Option from "effect/Option"
 import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
 import { isBetweenTries } from "../../../../fibers/Loops.js"
@@ -41,7 +40,7 @@ interface Sleep {
 }
 
 const turnIn = (scene: Scene, fiber: AnyFiber): Turn | null => {
-  const instance = Option.getOrUndefined(Context.getOption(fiber.context, WorkflowInstance))
+  const instance = Context.getOrUndefined(fiber.context, WorkflowInstance)
   return instance === undefined ? null : scene.run.turnOf(scene, instance)
 }
 
