@@ -27,7 +27,7 @@ import {
 import { GivenUp, reviewPrefix } from "./GivenUp.js"
 import type { ReadAhead } from "./ReadAhead.js"
 import type { Settings } from "./settings.js"
-import { cleared, isSuspect, maxLosses, renewed, Suspects, withLoss } from "./Suspects.js"
+import { cleared, enqueueSuspect, fillTrial, isSuspect, maxLosses, renewed, withLoss } from "./Suspects.js"
 
 const hasEnded = ({ status }: Item): boolean => status === "done" || status === "failed"
 
@@ -272,7 +272,7 @@ export class Step {
 
   private admitSuspects(): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
-      for (const [key, item] of yield* new Suspects(this.self.collections).admit()) {
+      for (const [key, item] of yield* fillTrial(this.self.collections)) {
         this.self.cancel(key) // a stored suspect may have a reminder
         yield* this.makeReady(key, item)
       }
@@ -302,7 +302,7 @@ export class Step {
     if (!isSuspect(item)) return this.makeReady(key, item)
     return Effect.sync(() => {
       this.self.collections.items.set(key, { ...item, status: "delayed" })
-      new Suspects(this.self.collections).enqueue(key, item)
+      enqueueSuspect(this.self.collections, key, item)
     })
   }
 

@@ -48,54 +48,48 @@ const groupSizeOf = ({ losses = 0 }: Item): number => 8 ** Math.max(0, maxLosses
 const rowOf = ({ losses = 0, position }: Item): string =>
   `${linePrefix}${Math.min(losses, maxLosses)}/${String(position).padStart(16, "0")}`
 
-export class Suspects {
-  constructor(private readonly collections: Self["collections"]) {}
+export const enqueueSuspect = ({ elements }: Self["collections"], key: string, item: Item): void =>
+  elements.set(rowOf(item), key)
 
-  enqueue(key: string, item: Item): void {
-    this.collections.elements.set(rowOf(item), key)
-  }
-
-  /** A platform may kill a node whose stop takes long. So a `stopNotice` deletes the one loss beside which that would make a suspect. */
-  excuse({ isFailing, key, lease, trouble }: Renew): Effect.Effect<void> {
-    if (!isFailing || trouble !== undefined) return Effect.void
-    const { items } = this.collections
-    return Effect.map(items.get(key), (found) => {
-      const item = Option.getOrUndefined(found)
-      if (item?.lease === lease && item.losses === 1) items.set(key, cleared(item))
-    })
-  }
-
-  /** Fills the free places on trial, and returns the items that have got one. */
-  admit(): Effect.Effect<ReadonlyMap<string, Item>> {
-    return Effect.gen({ self: this }, function*() {
-      const { elements, items } = this.collections
-      const stored = Option.getOrUndefined(yield* elements.get(trialKey))
-      const onTrial = new Map<string, Item>()
-      for (const key of stored?.split(" ") ?? []) {
-        const item = Option.getOrUndefined(yield* items.get(key))
-        if (item === undefined || !isSuspect(item)) continue
-        if (item.status === "ready" || item.status === "leased") onTrial.set(key, item)
-      }
-
-      const admitted = new Map<string, Item>()
-      while (true) {
-        const [first] = yield* elements.range({ prefix: linePrefix, limit: 1 })
-        if (first === undefined) break
-        const [row, key] = first
-        const item = Option.getOrUndefined(yield* items.get(key))
-        if (item?.status === "delayed" && rowOf(item) === row) {
-          if ([item, ...onTrial.values()].some((one) => groupSizeOf(one) <= onTrial.size)) break
-          onTrial.set(key, item)
-          admitted.set(key, item)
-        }
-        elements.remove(row)
-      }
-
-      const keys = onTrial.size === 0 ? undefined : [...onTrial.keys()].join(" ")
-      if (keys === stored) return admitted
-      if (keys === undefined) elements.remove(trialKey)
-      else elements.set(trialKey, keys)
-      return admitted
-    })
-  }
+/** A platform may kill a node whose stop takes long. So a `stopNotice` deletes the one loss beside which that would make a suspect. */
+export const excuse = (
+  { items }: Self["collections"],
+  { isFailing, key, lease, trouble }: Renew
+): Effect.Effect<void> => {
+  if (!isFailing || trouble !== undefined) return Effect.void
+  return Effect.map(items.get(key), (found) => {
+    const item = Option.getOrUndefined(found)
+    if (item?.lease === lease && item.losses === 1) items.set(key, cleared(item))
+  })
 }
+
+/** Fills the free places on trial, and returns the items that have got one. */
+export const fillTrial = Effect.fnUntraced(function*({ elements, items }: Self["collections"]) {
+  const stored = Option.getOrUndefined(yield* elements.get(trialKey))
+  const onTrial = new Map<string, Item>()
+  for (const key of stored?.split(" ") ?? []) {
+    const item = Option.getOrUndefined(yield* items.get(key))
+    if (item === undefined || !isSuspect(item)) continue
+    if (item.status === "ready" || item.status === "leased") onTrial.set(key, item)
+  }
+
+  const admitted = new Map<string, Item>()
+  while (true) {
+    const [first] = yield* elements.range({ prefix: linePrefix, limit: 1 })
+    if (first === undefined) break
+    const [row, key] = first
+    const item = Option.getOrUndefined(yield* items.get(key))
+    if (item?.status === "delayed" && rowOf(item) === row) {
+      if ([item, ...onTrial.values()].some((one) => groupSizeOf(one) <= onTrial.size)) break
+      onTrial.set(key, item)
+      admitted.set(key, item)
+    }
+    elements.remove(row)
+  }
+
+  const keys = onTrial.size === 0 ? undefined : [...onTrial.keys()].join(" ")
+  if (keys === stored) return admitted
+  if (keys === undefined) elements.remove(trialKey)
+  else elements.set(trialKey, keys)
+  return admitted
+})

@@ -16,7 +16,7 @@ import { ReadAhead } from "./ReadAhead.js"
 import { servicesOf } from "./services.js"
 import type { Settings } from "./settings.js"
 import { Step } from "./Step.js"
-import { Suspects } from "./Suspects.js"
+import { excuse } from "./Suspects.js"
 
 class CurrentGround extends Context.Service<CurrentGround, Ground>()("synod/ActorQueues/Ground") {}
 
@@ -61,7 +61,7 @@ export const behaviorOf = (settings: Settings) => {
       Offer: (state, message) => answer(state, (step) => step.offer(message)),
       Take: (state, message) => answer(state, (step) => step.take(message)),
       Renew: (state, message) =>
-        answer(state, (step) => Effect.tap(step.renew(message), new Suspects(self.collections).excuse(message))),
+        answer(state, (step) => Effect.tap(step.renew(message), excuse(self.collections, message))),
       Settle: (state, message) => answer(state, (step) => step.settle(message)),
       SettleAndTake: (state, message) =>
         answer(state, (step) => Effect.andThen(step.settle(message), step.take(message))),
