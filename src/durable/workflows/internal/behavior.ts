@@ -18,7 +18,7 @@ import { type Cascade, Execution, type Look, type RefusedStart, Start, type Summ
 import { keepLetter } from "./execution/dropped.js"
 import * as handlers from "./execution/handlers.js"
 import * as repairs from "./execution/repairs.js"
-import { type Self, Step } from "./execution/Step.js"
+import { type Handler, type Self, Step } from "./execution/Step.js"
 import { workflowEngineOf } from "./methods.js"
 import { notifyNeighbours } from "./neighbours.js"
 import { failedExecutions } from "./operations/failures.js"
@@ -27,8 +27,6 @@ import { checkOptions } from "./options.js"
 import * as permits from "./permits/handlers.js"
 import type { Settings } from "./settings.js"
 import { reportStep } from "./transitions.js"
-
-type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
 
 const isPending = <A>(result: A | Effect.Effect<A>): result is Effect.Effect<A> =>
   !(result instanceof Answered) && Effect.isEffect(result)

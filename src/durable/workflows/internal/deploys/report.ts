@@ -29,7 +29,6 @@ export interface CheckReport {
   >
   /** The patches for which open executions take the earlier path, or would with this release. */
   readonly patches: ReadonlyArray<{ readonly workflow: string; readonly patch: string; readonly open: number }>
-  /**
   /** The signals that open executions hold, and have not read. */
   readonly signals: ReadonlyArray<{ readonly workflow: string; readonly signal: string; readonly open: number }>
   /** The first `maxFindings` executions of each kind that have not passed. */

@@ -30,13 +30,11 @@ import {
   type Terminate
 } from "../execution/declaration.js"
 import { executionIdOf, oldIdOf } from "../execution/ids.js"
-import type { Step } from "../execution/Step.js"
+import type { Handler, Step } from "../execution/Step.js"
 import { persistently } from "../retries.js"
 import { aliasOf, readActor, writeAliases } from "./aliases.js"
 import { computedKeyOf, plainKeyOf } from "./keys.js"
 import { type AddAliases, isComplete, Moved, type Progress } from "./messages.js"
-
-type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
 
 /** Neither is set if this actor has the execution, or nobody does. */
 type Whereabouts = Pick<Summary, "movedTo" | "obstacle">

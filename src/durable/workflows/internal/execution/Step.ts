@@ -44,6 +44,8 @@ import { lostResultOf, type Mark, markOf, textOfMark } from "./marks.js"
 type Handlers = Parameters<typeof Execution.on>[0]
 export type Self = Parameters<Extract<Handlers, (self: never) => unknown>>[0]
 
+export type Handler<M, A> = (step: Step, message: M) => A | Effect.Effect<A>
+
 export interface Circumstances {
   readonly engine: Engine
   readonly settings: Settings

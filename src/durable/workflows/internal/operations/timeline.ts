@@ -170,11 +170,6 @@ class Timeline {
         for (const one of entry.compensations ?? []) if (one.undoes || one.hasFailed) line(this.outcomeOf(one))
         line({ kind: "end", ...resultOf(value) })
         break
-      case "time":
-      case "skip":
-      case "asked":
-      case "forget":
-        break
       case "begin":
         unfinished(waitOf(name).name)
         break

@@ -29,6 +29,8 @@ import type { ReadAhead } from "./ReadAhead.js"
 import type { Settings } from "./settings.js"
 import { cleared, enqueueSuspect, fillTrial, isSuspect, maxLosses, renewed, withLoss } from "./Suspects.js"
 
+type Addition = Pick<Offer, "delay" | "digest" | "element" | "id" | "key" | "reopens" | "waiter">
+
 const hasEnded = ({ status }: Item): boolean => status === "done" || status === "failed"
 
 const answerToRepetition = (first: string | undefined, digest: string | undefined): true | string =>
@@ -76,13 +78,8 @@ export class Step {
       }))
   }
 
-  private offerWithId(
-    { delay, digest, element, id, key, reopens, waiter }: Pick<
-      Offer,
-      "delay" | "digest" | "element" | "id" | "key" | "reopens" | "waiter"
-    >,
-    maxItems = this.settings.maxItems
-  ): Effect.Effect<boolean | string> {
+  private offerWithId(offer: Addition, maxItems = this.settings.maxItems): Effect.Effect<boolean | string> {
+    const { digest, key, reopens } = offer
     return Effect.gen({ self: this }, function*() {
       const known = yield* this.load(key, true)
       if (known !== undefined && !(reopens && hasEnded(known))) return answerToRepetition(known.digest, digest)
@@ -90,7 +87,7 @@ export class Step {
       if (Option.isSome(mark)) return answerToRepetition(mark.value, digest)
       if (this.state.unfinished >= maxItems) return false
       if (known !== undefined) yield* this.reopen(key)
-      yield* this.add({ delay, digest, element, id, key, waiter }, this.next())
+      yield* this.add(offer, this.next())
       return true
     })
   }
@@ -118,11 +115,8 @@ export class Step {
     return this.givenUp.remove(key)
   }
 
-  private add(
-    { delay, digest, element, id, key, waiter }: Pick<Offer, "delay" | "digest" | "element" | "id" | "key" | "waiter">,
-    position: number,
-    earlier?: Item
-  ): Effect.Effect<void> {
+  private add(offer: Omit<Addition, "reopens">, position: number, earlier?: Item): Effect.Effect<void> {
+    const { delay, digest, element, id, key, waiter } = offer
     const item: Item = {
       id,
       status: "delayed",
