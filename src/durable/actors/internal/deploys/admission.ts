@@ -23,6 +23,7 @@
 import * as Effect from "effect/Effect"
 import type { Write } from "../../../../protocols/durable-actors/Rows.js"
 import type { Environment } from "../partition/Environment.js"
+import type { Manifest } from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { rowOfRank, rowOfReturn, type Start } from "../schemas/Formats.js"
 import { type Chain, nameOf, statePartsOf } from "../schemas/manifests.js"
@@ -30,12 +31,12 @@ import type { Release } from "../schemas/Releases.js"
 import { hasSameJobs, type Variant } from "../schemas/roles.js"
 import type { ActorStoreError } from "../stores/types.js"
 import { admitNewType } from "./absentTypes.js"
-import { MessageChecks } from "./MessageChecks.js"
-import { NameChecks } from "./NameChecks.js"
-import type { Failure } from "./refusals.js"
+import * as messages from "./messageChecks.js"
+import * as fields from "./nameChecks.js"
+import type { Candidate, Failure } from "./refusals.js"
 import { Senders } from "./Senders.js"
 import { isSame, rowsOfServed, rowsOfStart } from "./starts.js"
-import { obstaclesOf, StateChecks } from "./StateChecks.js"
+import * as states from "./stateChecks.js"
 
 /** Two releases in conflict never have the same text, so it can decide between them. */
 const orderOf = ({ formats, jobs }: Variant): string => `${formats[0]} ${jobs?.join()}`
@@ -136,8 +137,6 @@ export class Admission {
   /** Returns the rows that record the release. */
   run(running: ReadonlyArray<Release>): Effect.Effect<ReadonlyArray<Write<Uint8Array>>, Failure> {
     const { env, env: { formats }, type } = this
-    const [states, messages] = [new StateChecks(env, type), new MessageChecks(env, type)]
-    const fields = new NameChecks(env, type, this.senders)
     const repeatable = (check: () => Effect.Effect<void, Failure>) => {
       this.messageChecks.push(Effect.suspend(check))
       return check()
@@ -160,32 +159,33 @@ export class Admission {
 
       const others: Array<Chain> = [yield* manifestsOf(last?.formats ?? names.slice(-1))]
       for (const release of running) others.push(release.get(type.name)?.chain ?? [])
+      const candidate: Candidate = { env, type, others, running: others.slice(1), formats: stored }
       const parts = statePartsOf(type.manifest).toReversed() // the state comes first
       if (!hasServed) {
-        for (const part of parts) yield* states.admitNew(others, stored, part)
-        yield* repeatable(() => messages.admitMessages(others, stored))
-        for (const part of parts) yield* fields.admitReuse(others, stored, part)
+        for (const part of parts) yield* states.admitNew(candidate, part)
+        yield* repeatable(() => messages.admitMessages(candidate))
+        for (const part of parts) yield* fields.admitReuse(candidate, part)
       } else if (!running.some((release) => type.hasChain(release.get(type.name)?.formats ?? []))) {
         // after a rollback, earlier releases have stored further messages, which this one would make dead letters
         const isEarlier = ([other]: Chain) => other !== undefined && ranks.get(nameOf(other))! < ranks.get(type.format)!
-        yield* repeatable(() =>
-          messages.admitMessages(others.filter(isEarlier), stored.filter((written) => isEarlier([written])))
-        )
+        const earlier = { others: others.filter(isEarlier), formats: stored.filter((written) => isEarlier([written])) }
+        yield* repeatable(() => messages.admitMessages({ ...candidate, ...earlier }))
       }
       const isMigration = type.chain.length > 1 &&
         others.some((other) => (other[0]?.version ?? Infinity) < type.manifest.version)
       for (const part of parts) {
-        if (isMigration || (hasServed && stored.some((written) => obstaclesOf(type.chain, written, part).length > 0))) {
-          yield* states.admitMost(part, isMigration)
+        const hasObstacle = (written: Manifest) => states.obstaclesOf(type.chain, written, part).length > 0
+        if (isMigration || (hasServed && stored.some(hasObstacle))) {
+          yield* states.admitMost(candidate, part, isMigration)
         }
-        yield* states.admitKeys(others.slice(1), part)
+        yield* states.admitKeys(candidate, part)
       }
-      yield* fields.admitRenames(others, yield* manifestsOf(names))
-      yield* fields.admitStaleRenames(others.slice(1), stored)
-      yield* states.admitVersion(starts)
-      yield* repeatable(() => messages.admitRoles(starts))
+      yield* fields.admitRenames({ ...candidate, formats: yield* manifestsOf(names) })
+      yield* fields.admitStaleRenames(candidate)
+      yield* states.admitVersion(candidate, starts)
+      yield* repeatable(() => messages.admitRoles(candidate, starts))
       for (const part of hasServed ? [] : new Set([...parts, ...stored.flatMap(statePartsOf)])) {
-        yield* fields.admitDrops(others.slice(1), stored, part)
+        yield* fields.admitDrops(candidate, this.senders, part)
       }
       this.isNew = !hasServed
       // a start that was alone lets the next one skip its admission, so a kill must not leave that record without the bars

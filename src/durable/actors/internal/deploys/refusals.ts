@@ -1,8 +1,9 @@
-/** The refusal of a release, and the advice that it gives. */
+/** What the checks of a release share: their input, the refusal, and the advice that it gives. */
 import * as Effect from "effect/Effect"
 import { isMerge, isUnsafe } from "../../../../network/codec/translation/differences.js"
 import { adviceOn } from "../../../../network/codec/translation/edits.js"
 import { IncompatibleActor } from "../errors.js"
+import type { Environment } from "../partition/Environment.js"
 import type * as records from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import {
@@ -18,6 +19,18 @@ import {
 } from "../schemas/manifests.js"
 import { gapAdvice, keyAdvice, refusesKeys } from "../schemas/rowChanges.js"
 import type { ActorStoreError } from "../stores/types.js"
+
+/** A type of a starting release, and the other releases of that type. */
+export interface Candidate {
+  readonly env: Environment
+  readonly type: ActorType
+  /** The releases that hosts may run. */
+  readonly running: ReadonlyArray<Chain>
+  /** The release that has started last, and the running ones. */
+  readonly others: ReadonlyArray<Chain>
+  /** The other formats that hosts have run, the earliest first. */
+  readonly formats: ReadonlyArray<records.Manifest>
+}
 
 export type Failure = ActorStoreError | IncompatibleActor
 
