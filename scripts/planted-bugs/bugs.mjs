@@ -1157,7 +1157,7 @@ export const bugs = [
   },
   {
     name: "key-keeps-its-waiting-job",
-    file: "src/durable/tasks/internal/Step.ts",
+    file: "src/durable/tasks/internal/steps.ts",
     at: "if («slot === undefined || !shard.isRunning(slot)»)",
     bug: "slot === undefined",
     scenario: "tasks",
@@ -1213,7 +1213,7 @@ export const bugs = [
   },
   {
     name: "cancellation-frees-the-serial-key",
-    file: "src/durable/tasks/internal/Step.ts",
+    file: "src/durable/tasks/internal/steps.ts",
     at: "job !== undefined && «isUnderWay(job, slot)»)",
     bug: "false",
     scenario: "tasks",
@@ -1221,23 +1221,23 @@ export const bugs = [
   },
   {
     name: "cancellation-keeps-the-stored-task",
-    file: "src/durable/tasks/internal/Step.ts",
-    at: "this.cancelRest(task, «yield* this.shard.drop(task)»)",
-    bug: "(yield* this.shard.stored(idOf(task))) !== undefined",
+    file: "src/durable/tasks/internal/steps.ts",
+    at: "cancelRest(shard, task, «yield* shard.drop(task)»)",
+    bug: "(yield* shard.stored(idOf(task))) !== undefined",
     scenario: "tasks",
     law: "a cancelled task does not begin"
   },
   {
     name: "cancellation-spares-a-running-task",
-    file: "src/durable/tasks/internal/Step.ts",
-    at: "«shard.cancelJob(task)»\n    if (slot !== undefined) yield* this.vacate(slot, isReporting ||",
+    file: "src/durable/tasks/internal/steps.ts",
+    at: "«shard.cancelJob(task)»\n  if (slot !== undefined) yield* vacate(shard, slot, isReporting ||",
     bug: "_tag === \"running\" || shard.cancelJob(task)",
     scenario: "tasks",
     law: "a cancellation interrupts its task"
   },
   {
     name: "at-most-once-forgets-its-beginning",
-    file: "src/durable/tasks/internal/Step.ts",
+    file: "src/durable/tasks/internal/steps.ts",
     at: "if («slot.hasBegun && !attempt.isFirst»)",
     bug: "false",
     scenario: "tasks",

@@ -14,7 +14,7 @@ import { named } from "./names.js"
 import { finish } from "./scheduling.js"
 import { lacksSerialKey, serialKeysOf } from "./serialKeys.js"
 import { Shard } from "./Shard.js"
-import { Step } from "./Step.js"
+import * as steps from "./steps.js"
 
 /** Nobody gets the answer to a row of the SQL inbox, so one that lacks its task's serial key becomes a dead letter. */
 const reportMiss = Effect.fnUntraced(function*(task: Definition, self: Self, message: Of<"Cancel">) {
@@ -29,38 +29,38 @@ const reportMiss = Effect.fnUntraced(function*(task: Definition, self: Self, mes
 const handlersOf = (task: Definition, self: Self) => {
   const { Add, Begin, Cancel, Describe, Drop, Due, Forget, GivenUp, Hurry, Poll, Stopped, Succeeded } = task.messages
   const shardWith = (state: State) => Effect.map(DurableActors, (node) => new Shard(task, node, self, state))
-  const answer = <A>(state: State, handle: (step: Step) => Effect.fn.Return<A>) =>
+  const answer = <A>(state: State, handle: (shard: Shard) => Effect.fn.Return<A>) =>
     Effect.gen(function*() {
       const shard = yield* shardWith(state)
       yield* shard.migrate()
-      const value = yield* handle(new Step(shard))
+      const value = yield* handle(shard)
       yield* finish(shard)
       return { value, next: shard.state }
     })
-  const change = (state: State, handle: (step: Step) => Effect.fn.Return<unknown>) =>
+  const change = (state: State, handle: (shard: Shard) => Effect.fn.Return<unknown>) =>
     Effect.map(answer(state, handle), ({ next }) => next)
-  const request = <A>(state: State, handle: (step: Step) => Effect.fn.Return<A>) =>
+  const request = <A>(state: State, handle: (shard: Shard) => Effect.fn.Return<A>) =>
     Effect.map(answer(state, handle), ({ next, value }) => reply(value, next))
   return {
-    [Add._tag]: (state: State, message: Of<"Add">) => change(state, (step) => step.add(message)),
-    [Due._tag]: (state: State, { id }: Of<"Due">) => change(state, (step) => step.due(id)),
-    [Succeeded._tag]: (state: State, message: Of<"Succeeded">) => change(state, (step) => step.succeeded(message)),
-    [Stopped._tag]: (state: State, message: Of<"Stopped">) => change(state, (step) => step.stopped(message)),
-    [Poll._tag]: (state: State) => change(state, (step) => step.reconcile()),
+    [Add._tag]: (state: State, message: Of<"Add">) => change(state, (shard) => steps.add(shard, message)),
+    [Due._tag]: (state: State, { id }: Of<"Due">) => change(state, (shard) => steps.due(shard, id)),
+    [Succeeded._tag]: (state: State, task: Of<"Succeeded">) => change(state, (shard) => steps.succeeded(shard, task)),
+    [Stopped._tag]: (state: State, message: Of<"Stopped">) => change(state, (shard) => steps.stopped(shard, message)),
+    [Poll._tag]: (state: State) => change(state, steps.reconcile),
     [Cancel._tag]: (state: State, message: Of<"Cancel">) =>
-      request(state, function*(step) {
-        const isFound = yield* step.cancel(named(message))
+      request(state, function*(shard) {
+        const isFound = yield* steps.cancel(shard, named(message))
         if (!isFound && message.serialKey === "") yield* reportMiss(task, self, message)
         return isFound
       }),
-    [Drop._tag]: (state: State, { task }: Of<"Drop">) => request(state, (step) => step.cancelOnly(task)),
-    [Hurry._tag]: (state: State, { id }: Of<"Hurry">) => request(state, (step) => step.hurry(id)),
-    [GivenUp._tag]: (state: State, message: Of<"GivenUp">) => change(state, (step) => step.givenUp(message)),
-    [Begin._tag]: (state: State, message: Of<"Begin">) => request(state, (step) => step.begin(message)),
+    [Drop._tag]: (state: State, { task }: Of<"Drop">) => request(state, (shard) => steps.cancelOnly(shard, task)),
+    [Hurry._tag]: (state: State, { id }: Of<"Hurry">) => request(state, (shard) => steps.hurry(shard, id)),
+    [GivenUp._tag]: (state: State, message: Of<"GivenUp">) => change(state, (shard) => steps.givenUp(shard, message)),
+    [Begin._tag]: (state: State, message: Of<"Begin">) => request(state, (shard) => steps.begin(shard, message)),
     [Describe._tag]: (state: State, message: Of<"Describe">) =>
       Effect.gen(function*() {
-        const step = new Step(yield* shardWith(state))
-        return reply(yield* step.describe(message), state)
+        const shard = yield* shardWith(state)
+        return reply(yield* steps.describe(shard, message), state)
       }),
     [Forget._tag]: (state: State, { id }: Of<"Forget">) => {
       self.collections.outcomes.remove(id)
