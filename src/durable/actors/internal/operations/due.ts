@@ -14,7 +14,7 @@ import type { Range } from "../stores/types.js"
 import { reminderIn, storedIn } from "./describe.js"
 import { dueTasksOf } from "./dueTasks.js"
 import { allPartitions, limitOf, type Paging } from "./pages.js"
-import { invalid, IsMasked, isMasked } from "./values.js"
+import { invalid, IsMasked } from "./values.js"
 
 type Kind = "job" | "reminder"
 
@@ -70,7 +70,7 @@ export const due = (node: Node, paging: Paging): Effect.Effect<DuePage, ReadErro
       const page = listItems === undefined
         ? { items: [], cursor: null }
         : yield* Effect.provideService(listItems(node, place[3]!, limit), IsMasked, false)
-      const queueItems = (yield* isMasked) ? page.items.map((item) => ({ ...item, json: null })) : page.items
+      const queueItems = (yield* IsMasked) ? page.items.map((item) => ({ ...item, json: null })) : page.items
       return { items: [], queueItems, cursor: page.cursor && cursorOf(kind, 0, page.cursor) }
     }
 

@@ -1,7 +1,6 @@
 /** The values of the application as JSON text, in both directions. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import { Buffer } from "node:buffer"
 import { sideOf } from "../../../../network/codec/description/composition.js"
@@ -23,12 +22,7 @@ export const listLength = 50
 export const maxListedBytes = 65_536
 
 /** True for an operator who must not see `Redacted` values. */
-export class IsMasked extends Context.Service<IsMasked, boolean>()("synod/ActorAdmin/IsMasked") {}
-
-export const isMasked: Effect.Effect<boolean> = Effect.map(
-  Effect.serviceOption(IsMasked),
-  Option.getOrElse(() => false)
-)
+export const IsMasked = Context.Reference("synod/ActorAdmin/IsMasked", { defaultValue: (): boolean => false })
 
 /** Whether the actors of a type keep values of the application as text, which its Schemas do not describe. */
 export const isUndescribed = (type: string): boolean => type === "WorkflowExecution" || type === "WorkflowQueue"
@@ -79,7 +73,7 @@ const writtenJson = (env: Environment, kind: Kind, value: Value): Effect.Effect<
   value.format === "" || value.bytes.length > maxListedBytes ? Effect.succeed(null) : Effect.catchDefect(
     Effect.gen(function*() {
       const written = yield* env.formats.manifestOf(value.format)
-      if (!(yield* isMasked)) return jsonIn(written, kind, value) ?? null
+      if (!(yield* IsMasked)) return jsonIn(written, kind, value) ?? null
       const type = env.types.get(written.type)?.type
       if (type === undefined || !hasRedacted(type.manifest, kind, value)) return maskedJson(written, kind, value)
       // this release may redact what the writer has not. A state gets here only if its conversion does not show it
@@ -144,7 +138,7 @@ export const ownJson = (type: ActorType, kind: Kind, value: Value): string | nul
 
 /** Like `ownJson`, as the present operator may see it. */
 export const shownJson = (type: ActorType, kind: Kind, value: Value): Effect.Effect<string | null> =>
-  Effect.map(isMasked, (masks) => masks ? maskedJson(type.manifest, kind, value) : ownJson(type, kind, value))
+  Effect.map(IsMasked, (masks) => masks ? maskedJson(type.manifest, kind, value) : ownJson(type, kind, value))
 
 /** Returns a state or a row as a handler would get it, or else as it is stored. */
 export const presentJson = (env: Environment, type: ActorType, kind: Kind, value: Value, id: string) =>
