@@ -30,7 +30,7 @@ import {
   type Chain,
   findingsBetween,
   hasRemoved,
-  kindOf,
+  messagePartsOf,
   prefixOf,
   readerIn,
   sideOf,
@@ -89,8 +89,8 @@ const unreadable = (
     if (written.version > chain[0]!.version) return []
     return [subject(`messages of version ${written.version}`), "Declare a `migration` from that version."]
   }
-  return written.parts.flatMap(([part]) => {
-    const obstacles = kindOf(part) === "message" ? obstaclesIn(reader, written, part, spent, isBack) : []
+  return messagePartsOf(written).flatMap((part) => {
+    const obstacles = obstaclesIn(reader, written, part, spent, isBack)
     return obstacles.length === 0 ? [] : [subject(tagIn(part)), ...obstacles]
   })
 }

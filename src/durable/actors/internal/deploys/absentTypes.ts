@@ -13,7 +13,7 @@ import type { Environment } from "../partition/Environment.js"
 import { absentTypesRow, type Manifest } from "../rows/records.js"
 import { part, unescaped } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { kindOf, sideOf, tagIn } from "../schemas/manifests.js"
+import { messagePartsOf, sideOf, tagIn } from "../schemas/manifests.js"
 import { rowsOf } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
 import { engineEditionOf } from "./workflowEditions.js"
@@ -64,7 +64,7 @@ const likenessOf = ({ chain, manifest }: ActorType, other: Manifest, isDroppedEa
   }
   // unrelated types often have the same plain state, such as a number
   const isStruct = bare(sideOf(other, "state")!.node).base.shape.kind === "struct"
-  const classes = other.parts.map(([name]) => name).filter((name) => kindOf(name) === "message")
+  const classes = messagePartsOf(other)
   const shared = classes.filter((name) => sideOf(manifest, name) !== undefined)
   // a type that has long gone is compared with every new one, so a single likeness would refuse too many
   if (isDroppedEarlier && (!chain.some(canRead) || shared.length < (isStruct ? 1 : classes.length))) return undefined

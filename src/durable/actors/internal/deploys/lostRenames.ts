@@ -10,11 +10,11 @@ import { isDeletedSinceRename } from "../schemas/history.js"
 import {
   type Chain,
   editsOf,
-  editsPart,
   findingsBetween,
   isInPayload,
   isState,
   kindOf,
+  partsOf,
   prefixOf,
   readerIn,
   sideOf,
@@ -73,15 +73,17 @@ export const lostRenames = (
   history: ReadonlyArray<records.Manifest>,
   written: records.Manifest
 ): ReadonlyMap<string, LostRename> =>
-  new Map(written.parts.flatMap(([part]) => {
-    const isUnread = part === editsPart || (isState(part) && sideOf(chain[0]!, part) === undefined)
-    const line = isUnread ? undefined : lineFor(chain, history, written, part)
-    const isKnown = (other: Chain) =>
-      // a release without a collection keeps its rows, and has not looked at them
-      other[0] !== undefined && (isState(part) || sideOf(other[0], part) !== undefined) &&
-      lineFor(other, history, written, part) === undefined
-    return line !== undefined && others.some(isKnown) ? [[part, line] as const] : []
-  }))
+  new Map(
+    partsOf(written).flatMap((part) => {
+      const isUnread = isState(part) && sideOf(chain[0]!, part) === undefined
+      const line = isUnread ? undefined : lineFor(chain, history, written, part)
+      const isKnown = (other: Chain) =>
+        // a release without a collection keeps its rows, and has not looked at them
+        other[0] !== undefined && (isState(part) || sideOf(other[0], part) !== undefined) &&
+        lineFor(other, history, written, part) === undefined
+      return line !== undefined && others.some(isKnown) ? [[part, line] as const] : []
+    })
+  )
 
 /** Lists the stored values of one kind or one collection, and says what each is. The keys of all types share a table. */
 export const valuesOf = (

@@ -12,7 +12,7 @@ import {
   type Chain,
   findingsBetween,
   isInPayload,
-  kindOf,
+  messagePartsOf,
   partOf,
   readerIn,
   tagIn
@@ -32,8 +32,7 @@ export const admitMessages = ({ env, formats, others, type }: Candidate): Effect
       .map((one) => adviceIn(written, part, one, findings))
   }
   const isSuspect = (written: records.Manifest) =>
-    written.parts.some(([part]) =>
-      kindOf(part) === "message" &&
+    messagePartsOf(written).some((part) =>
       adviceOf(chain, written, part).some((text) =>
         others.some((other) => readerIn(other, "message", written) && !adviceOf(other, written, part).includes(text))
       )
@@ -57,7 +56,7 @@ export const admitMessages = ({ env, formats, others, type }: Candidate): Effect
 /** Returns the classes that may be stored in another role, because the last release that had them differs. */
 const movedSince = Effect.fnUntraced(function*({ env: { formats }, type }: Candidate, starts: ReadonlyArray<Start>) {
   const moved = new Set<string>()
-  let open = type.manifest.parts.flatMap(([part]) => kindOf(part) === "message" ? [tagIn(part)] : [])
+  let open = messagePartsOf(type.manifest).map(tagIn)
   for (const { formats: [format], jobs, number } of starts.toReversed()) {
     if (open.length === 0 || number === 0) break
     const manifest = yield* formats.manifestOf(format!)

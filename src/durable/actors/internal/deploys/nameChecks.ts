@@ -4,7 +4,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { IncompatibleActor } from "../errors.js"
 import { removalsOf } from "../schemas/history.js"
-import { type Chain, editsPart, isState, kindOf, nameOf, partOf, tagIn } from "../schemas/manifests.js"
+import { type Chain, isState, kindOf, nameOf, partOf, partsOf, tagIn } from "../schemas/manifests.js"
 import type { Variant } from "../schemas/roles.js"
 import { type Dropped, reusedNames, undeclaredDrops } from "./droppedFields.js"
 import { lostRenames, valuesOf } from "./lostRenames.js"
@@ -81,8 +81,8 @@ export const admitRenames = ({ env, formats, others, type }: Candidate): Effect.
 export const admitStaleRenames = Effect.fnUntraced(function*({ env, formats, running, type }: Candidate) {
   const history = yield* env.formats.historyOf(type)
   for (const written of formats) {
-    for (const [part] of written.parts) {
-      const former = part === editsPart ? undefined : history.staleRenameFor(written, part)
+    for (const part of partsOf(written)) {
+      const former = history.staleRenameFor(written, part)
       if (former === undefined) continue
       const format = nameOf(written)
       const values = Stream.filter(

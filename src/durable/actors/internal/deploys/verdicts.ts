@@ -11,13 +11,14 @@ import {
   adviceIn,
   type Chain,
   editsOf,
-  editsPart,
   findingsBetween,
   hasGap,
   hasRemoved,
   isState,
   type Kind,
   kindOf,
+  messagePartsOf,
+  partsOf,
   prefixOf,
   readerIn,
   sideOf,
@@ -69,13 +70,13 @@ const untilHandled =
   "Go back only while no such send, job or reminder is stored, or it waits for the later release to return."
 
 /** What follows if the earlier release meets a value that it does not accept. */
-const consequences: Readonly<Record<Kind, readonly [Level, string]>> = {
-  state: ["OneWay", "It refuses an actor that has stored such a value."],
-  collection: ["OneWay", "Its steps crash when they read such a row."],
-  message: ["OneWay", untilHandled],
-  event: ["OneWay", "Its subscribers fail at such an event."],
-  success: ["OneWay", "Its callers die at such an answer, so deploy them first."],
-  failure: ["OneWay", "Its callers die at such a failure, so deploy them first."]
+const consequences: Readonly<Record<Kind, string>> = {
+  state: "It refuses an actor that has stored such a value.",
+  collection: "Its steps crash when they read such a row.",
+  message: untilHandled,
+  event: "Its subscribers fail at such an event.",
+  success: "Its callers die at such an answer, so deploy them first.",
+  failure: "Its callers die at such a failure, so deploy them first."
 }
 
 const comparePart = (before: Manifest, after: Manifest, part: string, note: Note): void => {
@@ -115,16 +116,13 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
   for (const one of findingsBetween(after, before, part)) {
     const subject = one.path || "The value"
     if (isUnsafe(one)) {
-      const [verdict, consequence] = kind === "event" && isUnion && one.path === "" && one.change === "removed"
-        ? [
-          "OneWay",
-          "Its subscribers fail at such an event, unless they set `skipUnknown`, so deploy them first."
-        ] as const
+      const consequence = kind === "event" && isUnion && one.path === "" && one.change === "removed"
+        ? "Its subscribers fail at such an event, unless they set `skipUnknown`, so deploy them first."
         : kind === "message" && one.before === "nothing"
-        ? ["OneWay", `Stop all hosts before you go back. ${untilHandled}`] as const
+        ? `Stop all hosts before you go back. ${untilHandled}`
         : consequences[kind]
       const what = one.before === "nothing" || one.before === "optional" ? "be missing" : `be ${one.before}`
-      add(verdict, one, `${subject} can ${what}, which the earlier release does not accept. ${consequence}`)
+      add("OneWay", one, `${subject} can ${what}, which the earlier release does not accept. ${consequence}`)
     } else if (kind === "message" && isUndeclared(one)) {
       add("OneWay", one, `The earlier release cannot read a message that has a value in ${subject}. ${untilHandled}`)
     } else if (one.change === "skipped" && isState(kind) && one.path.includes("[]", prefix.length)) {
@@ -155,9 +153,6 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
 
 const afterMigrate =
   "Run DurableActors.migrate under the earlier release first: a host does not start while a stored value needs it."
-
-const partsOf = ({ parts }: Manifest): ReadonlyArray<string> =>
-  parts.map(([name]) => name).filter((name) => name !== editsPart)
 
 const compareCollection = (before: Manifest, chain: Chain, part: string, note: Note): void => {
   const [after, name, reader] = [chain[0]!, tagIn(part), readerIn(chain, "collection", before)]
@@ -212,10 +207,7 @@ const compareParts = (before: Manifest, chain: Chain, note: Note): void => {
       note("NeedsMigration", tag, `${tag} has lost its ${kind}. ${remedies[kind]}`)
     }
   }
-  for (
-    const part of partsOf(after).filter((name) => kindOf(name) === "message" && sideOf(before, name) === undefined)
-  ) {
-    const tag = part.slice("message ".length)
+  for (const tag of messagePartsOf(after).filter((part) => sideOf(before, part) === undefined).map(tagIn)) {
     note("OneWay", tag, `${tag} is new, and the earlier release cannot read it. ${untilHandled}`)
   }
 }

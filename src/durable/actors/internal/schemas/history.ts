@@ -13,10 +13,10 @@ import type { Manifest } from "../rows/records.js"
 import {
   type Chain,
   editsOf,
-  editsPart,
   findingsBetween,
   isState,
   kindOf,
+  partsOf,
   prefixOf,
   readerIn,
   sideOf,
@@ -36,9 +36,6 @@ export interface Run {
 
 /** The spent lines of `removed`, each with the number of times that a release must list its path to remove the new field. */
 export type Spent = ReadonlyMap<string, number>
-
-const partsOf = ({ parts }: Manifest): ReadonlyArray<string> =>
-  parts.map(([part]) => part).filter((part) => part !== editsPart)
 
 /** Returns the lines of `removed` as the application has written them. */
 export const removalsOf = (one: Manifest): ReadonlyArray<string> =>

@@ -24,7 +24,14 @@ export const tagIn = (part: string): string => part.slice(kindOf(part).length + 
 /** Whether a kind or a part belongs to what an actor is: its state or a collection. */
 export const isState = (part: string): boolean => part === "state" || kindOf(part) === "collection"
 
-export const statePartsOf = ({ parts }: Manifest): ReadonlyArray<string> => parts.map(([part]) => part).filter(isState)
+/** Returns the parts that have a Schema. */
+export const partsOf = ({ parts }: Manifest): ReadonlyArray<string> =>
+  parts.map(([part]) => part).filter((part) => part !== editsPart)
+
+export const statePartsOf = (manifest: Manifest): ReadonlyArray<string> => partsOf(manifest).filter(isState)
+
+export const messagePartsOf = (manifest: Manifest): ReadonlyArray<string> =>
+  partsOf(manifest).filter((part) => kindOf(part) === "message")
 
 /** Returns the kind of a state, or of a row of a collection. */
 export const stateKindOf = ({ tag }: Pick<Value, "tag">): Kind => tag === "" ? "state" : "collection"
