@@ -15,11 +15,11 @@ import * as records from "../rows/records.js"
 import {
   actorKey,
   type Address,
+  addressOf,
   generationPrefix,
   partitionOf,
   reminderNames,
-  timeOfReminder,
-  unescaped
+  timeOfReminder
 } from "../rows/rowKeys.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { messageIn, partIn, readable, type Row } from "../stores/listings.js"
@@ -95,10 +95,9 @@ const sendsOf = (env: Environment, ranges: ReadonlyArray<Range>, end: "from" | "
       const row = records.stored.decode(value)
       return row._tag === "Sent" ? row[which] : ""
     }
-    return yield* listOf(yield* search(env, ranges, (value) => endOf(value, end) === key), (row) => {
-      const [type = "", id = ""] = endOf(row[2], end === "from" ? "to" : "from").split("/").map(unescaped)
-      return storedIn(env, "send", row, { type, id })
-    })
+    const found = yield* search(env, ranges, (value) => endOf(value, end) === key)
+    const other = end === "from" ? "to" : "from"
+    return yield* listOf(found, (row) => storedIn(env, "send", row, addressOf(endOf(row[2], other))))
   })
 
 const isListed = (name: string): boolean => isByName(name) || isNameOfResult(name)

@@ -1,6 +1,5 @@
 /** Lists what a paused store runs when it is resumed: all jobs, the reminders that are due or wait for a retry, and queue items. */
 import * as Effect from "effect/Effect"
-import { Buffer } from "node:buffer"
 import type { DuePage } from "../../../../cluster/contract/actors/data.js"
 import { attachmentNamed, type ReadError } from "../attachments.js"
 import type { Node } from "../node.js"
@@ -13,14 +12,13 @@ import { messageIn, readable, type Row, tableOf } from "../stores/listings.js"
 import type { Range } from "../stores/types.js"
 import { reminderIn, storedIn } from "./describe.js"
 import { dueTasksOf } from "./dueTasks.js"
-import { allPartitions, limitOf, type Paging } from "./pages.js"
+import { allPartitions, cursorOf, keyAt, limitOf, type Paging } from "./pages.js"
 import { invalid, IsMasked } from "./values.js"
 
 type Kind = "job" | "reminder"
 
 /** Two partitions can have the same key, so the list goes through one after the other, and its cursor names both. */
-const cursorOf = (kind: Kind | "item", partition: number, after: string): string =>
-  Buffer.from(`${kind}/${partition}/${after}`, "latin1").toString("base64url")
+const cursorAt = (kind: Kind | "item", partition: number, after: string) => cursorOf(`${kind}/${partition}/${after}`)
 
 const cursorPattern = /^(job|reminder|item)\/(\d{1,4})\/([ -~]{0,4096})$/
 
@@ -57,9 +55,7 @@ export const due = (node: Node, paging: Paging): Effect.Effect<DuePage, ReadErro
   Effect.gen(function*() {
     const { env } = node
     const limit = yield* limitOf(paging)
-    const place = cursorPattern.exec(
-      Buffer.from(paging.cursor ?? cursorOf("job", 0, ""), "base64url").toString("latin1")
-    )
+    const place = cursorPattern.exec(keyAt(paging.cursor ?? cursorAt("job", 0, "")))
     if (place === null || Number(place[2]) >= env.store.partitions) {
       return yield* invalid("the cursor is not one of this list; begin without it")
     }
@@ -71,7 +67,7 @@ export const due = (node: Node, paging: Paging): Effect.Effect<DuePage, ReadErro
         ? { items: [], cursor: null }
         : yield* Effect.provideService(listItems(node, place[3]!, limit), IsMasked, false)
       const queueItems = (yield* IsMasked) ? page.items.map((item) => ({ ...item, json: null })) : page.items
-      return { items: [], queueItems, cursor: page.cursor && cursorOf(kind, 0, page.cursor) }
+      return { items: [], queueItems, cursor: page.cursor && cursorAt(kind, 0, page.cursor) }
     }
 
     yield* env.store.coordinate([], [])
@@ -100,7 +96,7 @@ export const due = (node: Node, paging: Paging): Effect.Effect<DuePage, ReadErro
     }
 
     const last = rows.at(-1)!
-    if (hasMore) return { items, cursor: cursorOf(kind, last[0], last[1]) }
-    if (kind === "job") return { items, cursor: cursorOf("reminder", 0, "") }
-    return { items, cursor: listItems === undefined ? null : cursorOf("item", 0, "") }
+    if (hasMore) return { items, cursor: cursorAt(kind, last[0], last[1]) }
+    if (kind === "job") return { items, cursor: cursorAt("reminder", 0, "") }
+    return { items, cursor: listItems === undefined ? null : cursorAt("item", 0, "") }
   })

@@ -5,7 +5,7 @@ import type { Answer } from "../../../../cluster/contract/actors/data.js"
 import { safe } from "../../../../core/internal/safeText.js"
 import { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
 import type { SteeringError } from "../attachments.js"
-import { call } from "../calls/calls.js"
+import { call, targetOf } from "../calls/calls.js"
 import { deliverWaiting } from "../calls/deliverWaiting.js"
 import { removeDeadLetter } from "../calls/inspection.js"
 import { discard, isKeyOfDeploy } from "../deploys/operations.js"
@@ -29,8 +29,6 @@ import { countTasks, listTasks } from "./tasks.js"
 import { readShard, taskRowAt } from "./taskShards.js"
 import { converted, invalid, isExpressible, oneOf, ownJson, parsed, typeNamed } from "./values.js"
 import { purgeTasks, refuseShard } from "./wholeShards.js"
-
-export { OperationRefused } from "../errors.js"
 
 type Message = Address & { readonly tag: string; readonly json: string; readonly key?: string | undefined }
 type Edit = Address & { readonly json: string; readonly revision: string }
@@ -58,13 +56,7 @@ const ask = (node: Node, { id, json, key, tag, type: name }: Message) =>
     yield* oneOf("message", tag, messagesOf(type))
     if (key === "") return yield* invalid("a key must not be empty")
     const message = (yield* parsed(type, "message", tag, json)) as Tagged // it was read as one
-    const target = {
-      node,
-      type,
-      id,
-      key: actorKey(name, id),
-      partition: partitionOf(actorKey(name, id), node.env.store.partitions)
-    }
+    const target = targetOf(node, type, id)
     if (isTaskType(node.env, name) && hasKeys(message)) yield* catchUp(node, { type: name, id }, message)
     const answer = (outcome: Answer["outcome"], kind: "success" | "failure", value: unknown) =>
       Effect.succeed<Answer>({

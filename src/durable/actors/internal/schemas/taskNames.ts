@@ -4,8 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { TaskKeys } from "../../../../cluster/contract/actors/data.js"
-import type { Value } from "../rows/records.js"
-import { readable } from "../stores/listings.js"
+import { type Addressed, readable } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
 import type { ActorType } from "./ActorType.js"
 import type { Formats } from "./Formats.js"
@@ -15,13 +14,6 @@ import { isOfTask, jsonIn, taskMarksOf } from "./manifests.js"
 interface Types {
   readonly types: ReadonlyMap<string, { readonly type: ActorType }>
   readonly formats: Formats
-}
-
-/** A stored message, with the type and the id of its actor. */
-interface Addressed {
-  readonly type: string
-  readonly id: string
-  readonly message: Value
 }
 
 /** The ids of the actors of each task. Their number is a stored format. */
