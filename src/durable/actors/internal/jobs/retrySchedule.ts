@@ -92,9 +92,7 @@ export const resume = (policy: Policy, earlier: Earlier, error: unknown): Effect
       const json = inputs.findLast((input) => (first -= input.count) <= index)?.json
       return standInFor(json, () => isRead = true)
     }
-    const ofAll = alike >= count
-      ? yield* replay(count, () => error, firstAt)
-      : yield* replay(count, earlierError, firstAt, () => !isRead)
+    const ofAll = alike >= count ? undefined : yield* replay(count, earlierError, firstAt, () => !isRead)
     const guessed = ofAll ?? (yield* replay(count, () => error, firstAt)) ?? (yield* replay(alike, () => error, lastAt))
     return guessed ?? (yield* driverOf(policy))
   })
