@@ -80,14 +80,9 @@ export class Suspects {
     }
     const inherited = [...suspects.values()]
     const suspected = new Set(inherited.filter(({ status }) => status === "inherited").map(({ key }) => key))
-    if (suspects.size === 0) {
-      epoch.onClose.add(() => {
-        this.outlived.set(epoch.partition, { epoch: epoch.epoch, losses: new Map(), suspected, innocent: undefined })
-        this.trials.close(epoch)
-      })
-      return
-    }
-    const timer = epoch.run(Durations.sleep(markLifetimeMillis), () => {
+    const after = (millis: number, f: () => void) =>
+      inherited.length === 0 ? undefined : epoch.run(Durations.sleep(millis), f)
+    const timer = after(markLifetimeMillis, () => {
       for (const suspect of inherited) {
         const { key, losses, status, timeouts } = suspect
         if (status === "inherited" && losses >= maxLosses) {
@@ -97,7 +92,7 @@ export class Suspects {
         } else if (status !== "queued") this.clear(suspect)
       }
     })
-    const early = epoch.run(Durations.sleep(8 * this.env.settings.lostAfter), () => {
+    const early = after(8 * this.env.settings.lostAfter, () => {
       for (const suspect of inherited) {
         if (suspect.hasCome !== true && suspect.losses < maxLosses) this.clear(suspect)
       }
