@@ -34,9 +34,7 @@ export class JobLetters {
   }
 
   countOf(actorKey: string): number {
-    let count = 0
-    for (const letter of this.byKey.values()) if (letter.actorKey === actorKey) count++
-    return count
+    return this.byKey.values().filter((letter) => letter.actorKey === actorKey).toArray().length
   }
 
   isVoided(key: string): boolean {

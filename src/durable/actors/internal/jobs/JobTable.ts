@@ -39,12 +39,8 @@ export class JobTable implements BacklogSource {
   /** The age of the oldest job, in seconds. A run that has given its slot back only waits, and does not count. */
   get age(): number {
     const now = this.env.tasks.now()
-    const oldest = Array.from(this.epochs.values(), (jobs) => {
-      for (const { since, slot, status } of jobs.values()) {
-        if (status !== "running" || slot?.isHeld !== false) return since
-      }
-      return now
-    })
+    const counts = ({ slot, status }: Job) => status !== "running" || slot?.isHeld !== false
+    const oldest = Array.from(this.epochs.values(), (jobs) => jobs.values().find(counts)?.since ?? now)
     return (now - Math.min(now, ...oldest)) / 1_000
   }
 

@@ -110,8 +110,7 @@ export class Places<A extends Placed> {
   }
 
   get hasBacklog(): boolean {
-    for (const { waiting } of this.classes.values()) if (waiting.size > 0) return true
-    return false
+    return this.classes.values().some(({ waiting }) => waiting.size > 0)
   }
 
   get hasNext(): boolean {

@@ -41,8 +41,7 @@ export class Pool implements Runnable {
   }
 
   get hasBacklog(): boolean {
-    for (const group of this.groups.values()) if (group.returning.size + group.new.size > 0) return true
-    return false
+    return this.groups.values().some((group) => group.returning.size + group.new.size > 0)
   }
 
   get isReady(): boolean {

@@ -182,9 +182,7 @@ export class Tally {
       return
     }
     if (causes.size >= maxSharedCauses) causes.clear()
-    const of = causes.get(member.of.id) ?? member.of
-    causes.set(of.id, of)
-    members.set(key, { ...member, of })
+    members.set(key, { ...member, of: causes.getOrInsert(member.of.id, member.of) })
     sizes[kind]++
   }
 }

@@ -154,8 +154,7 @@ export class WaitingItems implements Feature, BacklogSource {
   }
 
   get hasBacklog(): boolean {
-    for (const { epoch } of this.host.partitions.values()) if (this.lines.of(epoch).size > 0) return true
-    return false
+    return this.host.partitions.values().some(({ epoch }) => this.lines.of(epoch).size > 0)
   }
 
   *backlog(): Iterable<Waiting> {

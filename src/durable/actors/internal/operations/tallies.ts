@@ -58,12 +58,12 @@ const talliedIn = (env: Environment): ReadonlyArray<Source> => {
   return types.flatMap(({ attachment }) => attachment?.tallied ?? [])
 }
 
-interface Tallies {
-  readonly byPartition: Map<number, Map<Source, Tally>>
-  readonly turns: Semaphore.Semaphore
-}
+const newTallies = () => ({
+  byPartition: new Map<number, Map<Source, Tally>>(),
+  turns: Semaphore.makeUnsafe(concurrentScans)
+})
 
-const hosts = new WeakMap<Environment, Tallies>()
+const hosts = new WeakMap<Environment, ReturnType<typeof newTallies>>()
 
 /** Announces a failure in the next write of a row. */
 export const suspect = (env: Environment, partition: number, key: string): void => {
@@ -75,13 +75,11 @@ export const suspect = (env: Environment, partition: number, key: string): void 
 /** Begins the tallies that an epoch lacks. */
 const talliesOf = (epoch: Epoch): ReadonlyArray<Tally> => {
   const { env, partition } = epoch
-  const host = hosts.get(env) ?? { byPartition: new Map(), turns: Semaphore.makeUnsafe(concurrentScans) }
-  hosts.set(env, host)
-  const own: Map<Source, Tally> = host.byPartition.get(partition) ?? new Map()
-  if (own.size === 0) {
-    host.byPartition.set(partition, own)
+  const host = hosts.getOrInsertComputed(env, newTallies)
+  const own = host.byPartition.getOrInsertComputed(partition, () => {
     epoch.onClose.add(() => host.byPartition.delete(partition))
-  }
+    return new Map()
+  })
   for (const source of [deadLetters, ...talliedIn(env)]) {
     const tally = own.get(source)
     const isSpent = tally?.failure !== undefined && env.tasks.now() - tally.failure.at >= retryMillis

@@ -157,11 +157,7 @@ export class Releases {
 
   /** A release that is not known may be anything. */
   private some(names: Iterable<string>, is: (release: Release) => boolean): boolean {
-    for (const name of names) {
-      const release = this.known.get(name)
-      if (release === undefined || is(release)) return true
-    }
-    return false
+    return Iterator.from(names).map((name) => this.known.get(name)).some((one) => one === undefined || is(one))
   }
 
   private get recent(): ReadonlyArray<string> {
