@@ -13,8 +13,9 @@ import type { JobRunner } from "../jobs/JobRunner.js"
 import type { Row } from "../partition/Epoch.js"
 import type { RowLocks } from "../partition/RowLocks.js"
 import { pageRows, Pass, type Site as PassSite, type Work } from "../passes/Pass.js"
+import { keyOfName } from "../reminders/handles.js"
 import * as records from "../rows/records.js"
-import { generationPrefix, part, reminderNames } from "../rows/rowKeys.js"
+import { part } from "../rows/rowKeys.js"
 import type { Client } from "../rows/transactions.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import { nameOf } from "../runtime/Waits.js"
@@ -182,7 +183,9 @@ export class Conversion {
         for (const [i, stored] of (keys.length === 0 ? [] : yield* patient.get(keys)).entries()) {
           const [row] = readable(() => stored && records.reminderRow.decode(stored))
           const message = row?.message && (yield* this.message({ ...row, message: row.message }))
-          if (message === undefined || !(yield* this.isNamed(actor, row!.name, keys[i]!.key))) continue
+          if (message === undefined) continue
+          // the reminders of a deleted actor are removed in the background, so a rewrite could bring one back
+          if ((yield* keyOfName(patient, partition, actor, row!.name)) !== keys[i]!.key) continue
           const value = records.reminderRow.encode({ ...row!, message })
           hasMore = writes.length > 0 && bytes + value.length > settings.maxStepBytes / 4
           if (hasMore) break
@@ -199,19 +202,6 @@ export class Conversion {
       this.converted += Math.max(1, writes.length)
       return hasMore ? this.actor(id, further) : Effect.void
     })
-  }
-
-  /**
-   * Whether an actor still has this reminder. Those of a deleted actor are removed in the background, outside of its mailbox, so a
-   * rewrite could bring one back.
-   */
-  private isNamed({ collections, reminders }: records.ActorRow, name: string, key: string): Work<boolean> {
-    const { epoch: { env: { reads: { patient } }, partition } } = this.site
-    if (reminders.some(([, other]) => other === key)) return Effect.succeed(true)
-    const head = collections?.find((one) => one.name === reminderNames)
-    if (head === undefined) return Effect.succeed(false)
-    const read = patient.get([{ table: "actors", partition, key: generationPrefix(head.generation) + part(name) }])
-    return Effect.map(read, ([row]) => readable(() => row && records.reminderNameRow.decode(row))[0] === key)
   }
 
   private deadLetter([key, value]: Page["rows"][number]): Work {

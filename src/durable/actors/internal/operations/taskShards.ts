@@ -4,16 +4,9 @@ import type { TaskCount, TaskState } from "../../../../cluster/contract/actors/t
 import { noTasks } from "../../../../cluster/contract/actors/taskTexts.js"
 import type { Environment } from "../partition/Environment.js"
 import { decodeRow, type TaskRow } from "../partition/taskRows.js"
+import { keyOfName } from "../reminders/handles.js"
 import * as records from "../rows/records.js"
-import {
-  actorKey,
-  type Address,
-  generationPrefix,
-  part,
-  partitionOf,
-  reminderNames,
-  timeOfReminder
-} from "../rows/rowKeys.js"
+import { actorKey, type Address, generationPrefix, partitionOf, timeOfReminder } from "../rows/rowKeys.js"
 import { sortKeyOf } from "../rows/sortKeys.js"
 import { jsonIn } from "../schemas/manifests.js"
 import { type Head, idOf, laneOf } from "../schemas/taskKeys.js"
@@ -76,14 +69,11 @@ export const valueIn = <A>(env: Environment, shard: Address, tag: string, bytes:
   return row === undefined ? Effect.succeed(undefined) : decodeRow<A>(env, shard, { ...row, tag })
 }
 
-const get = Effect.fnUntraced(function*({ store }: Environment, shard: Shard, collection: string, rest: string) {
+const valueAt = Effect.fnUntraced(function*<A>(env: Environment, shard: Shard, collection: string, key: string) {
   const prefix = prefixOf(shard, collection)
   if (prefix === undefined) return undefined
-  return (yield* store.get([{ table: "actors", partition: shard.partition, key: prefix + rest }]))[0]
-})
-
-const valueAt = Effect.fnUntraced(function*<A>(env: Environment, shard: Shard, collection: string, key: string) {
-  const bytes = yield* get(env, shard, collection, sortKeyOf(key, "a key"))
+  const { partition } = shard
+  const [bytes] = yield* env.store.get([{ table: "actors", partition, key: prefix + sortKeyOf(key, "a key") }])
   return bytes && (yield* valueIn<A>(env, shard, collection, bytes))
 })
 
@@ -102,10 +92,6 @@ export const holderOf = Effect.fnUntraced(function*(env: Environment, shard: Sha
 export const dueAtOf = Effect.fnUntraced(function*(env: Environment, shard: Shard, task: TaskRow) {
   if (!task.isDelayed) return null
   if (task.dueAt !== undefined) return task.dueAt
-  const name = `:${idOf(task)}`
-  const named = yield* get(env, shard, reminderNames, part(name))
-  const key = named === undefined
-    ? shard.row?.reminders.find(([other]) => other === name)?.[1]
-    : readable(() => records.reminderNameRow.decode(named))[0]
+  const key = yield* keyOfName(env.store, shard.partition, shard.row, `:${idOf(task)}`)
   return key === undefined ? null : timeOfReminder(key)
 })

@@ -1,7 +1,7 @@
 /** The key of a reminder for operators. Its row moves each time that it fires, so this key has its actor and its name. */
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
-import { actorRow } from "../rows/records.js"
+import { type ActorRow, actorRow, reminderNameRow } from "../rows/records.js"
 import { actorKey, generationPrefix, identityOfReminder, part, reminderNames } from "../rows/rowKeys.js"
 import { readable } from "../stores/listings.js"
 import type { ActorStoreService } from "../stores/types.js"
@@ -14,6 +14,15 @@ export const isByName = (key: string): boolean => key.startsWith(":")
 export const handleOf = (type: string, id: string, name: string, key: string): string => {
   const parts = isNameOfResult(name) ? [null, identityOfReminder(key)] : [name.slice(1)]
   return `:${Buffer.from(JSON.stringify([type, id, ...parts])).toString("base64url")}`
+}
+
+/** Returns the present key of the reminder with this name. The row of its actor has that, or else the collection of names. */
+export const keyOfName = (store: ActorStoreService, partition: number, actor: ActorRow | undefined, name: string) => {
+  const inRow = actor?.reminders.find(([other]) => other === name)?.[1]
+  const head = actor?.collections?.find((one) => one.name === reminderNames)
+  if (inRow !== undefined || head === undefined) return Effect.succeed(inRow)
+  const read = store.get([{ table: "actors", partition, key: generationPrefix(head.generation) + part(name) }])
+  return Effect.map(read, ([row]) => readable(() => row && reminderNameRow.decode(row)).at(0))
 }
 
 /** Returns undefined if there is no such reminder. The `name` of a result is the present key of its row. */
