@@ -67,7 +67,7 @@ export class Discards implements Feature {
         })
       return offer({ load, onEnd, edit: (draft) => draft.part(reminders).discard(key, name) })
     }
-    const job = runner.all(epoch).find((one) => one.key === key)
+    const job = runner.get(epoch, key)
     if (job === undefined) return epoch.answer(delivery, { _tag: "Absent" })
     // the step that stores it may be running
     if (!epoch.pauses.has(job.actorKey) && runner.shelf.offeredTo(epoch, job.actorKey).includes(job)) {

@@ -244,7 +244,7 @@ export class Operations implements Feature {
 
   private retry(call: Call): void {
     const { jobs } = this.parts
-    const job = jobs.all(call.epoch).find(({ key }) => key === call.target)
+    const job = jobs.get(call.epoch, call.target)
     if (job === undefined || jobs.hurry(job)) answer(call, job !== undefined)
     else conflict(call, `the job is ${job.status}, and has no delay to end`)
   }
