@@ -1,10 +1,8 @@
 /** Asks and tells: they encode a message, call its owner, and decode the outcome. */
 import * as Cause from "effect/Cause"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import { isGeneratedKey } from "../../../../actor/declare/internal/generatedKeys.js"
-import { withFiber } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, serviceOf, withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
 import * as Spans from "../../../../fibers/Spans.js"
@@ -155,14 +153,14 @@ const resultOf = (
 
 /** Returns `resultOf` for a call. A gateway may want to see the answer of an ask. */
 const witnessed = (
-  context: Context.Context<never>,
+  fiber: AnyFiber,
   target: Target,
   request: Tagged,
   message: records.Value,
   mode: Mode,
   caller: string | undefined
 ): (outcome: records.Outcome) => Effect.Effect<unknown, unknown> => {
-  const witness = Option.getOrUndefined(Context.getOption(context, Witness))
+  const witness = serviceOf(fiber, Witness)
   const asker = mode === "ask" ? caller ?? ownCode : caller
   const onOutcome = witness !== undefined && (mode === "ask" || mode === "view")
     ? witnessAsk(witness, target, message, asker, call(target, request, "view", { caller: asker }))
@@ -225,8 +223,7 @@ export const call = (
     const oversize = oversizeOfMessage(target, message) ?? oversizeOf(options)
     if (oversize !== undefined) return oversize
     const timeout = options.timeout === undefined ? settings.timeout : clampedMillis(options.timeout)
-    const context = fiber.context
-    const current = Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
+    const current = serviceOf(fiber, CurrentOrigin)
     if (current?.isCutOff === true) return current.job?.whenCutOff?.() ?? Effect.fail(cutOff())
     const work = current?.isEnded === false ? current : undefined
     if (work?.isInTransaction === true) {
@@ -259,7 +256,7 @@ export const call = (
 
     const span = settings.tracing ? Spans.realSpan(fiber.cache.span) : undefined
     const blocked = current?.blockedBy(fiber, isAsk)
-    const result = witnessed(context, target, request, message, mode, options.caller)
+    const result = witnessed(fiber, target, request, message, mode, options.caller)
     const send = ({ former, minLifetime, text = given }: Terms, onAnswer?: (outcome: records.Outcome) => void) => {
       const isGenerated = (given !== undefined && isGeneratedKey(given)) || undefined
       const body = records.body.encode({

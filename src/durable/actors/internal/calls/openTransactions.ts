@@ -4,10 +4,8 @@
  *
  * Calls under a `DistributedLock` may only read too, because an actor cannot tell whether their lock is still held.
  */
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
-import { type AnyFiber, withFiber } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, serviceOf, withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { isOpen } from "../../../../fibers/OpenTransactions.js"
 import { heldBy } from "../../../../services/internal/heldLocks.js"
@@ -16,20 +14,16 @@ import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
 import type { CallOptions } from "../runtime/callOptions.js"
 import { Misuse } from "../runtime/Holds.js"
-import { CurrentOrigin, type Origin, StartedIn } from "../step/Origin.js"
+import { StartedIn, workOf } from "../step/Origin.js"
 import type { Type } from "../types.js"
 import { inboxOf, InReceipt, type JoinedRow } from "./Inbox.js"
 import { noteJoinedRow } from "./joinedRows.js"
 
 const heldLock = (fiber: AnyFiber): string | undefined => heldBy(fiber).find(({ isTerm }) => isTerm !== true)?.name
 
-const workOf = ({ context }: AnyFiber): Origin | undefined =>
-  Option.getOrUndefined(Option.filter(Context.getOption(context, CurrentOrigin), ({ isEnded }) => !isEnded))
-
 /** True inside a SQL transaction or a lock, and in the handler of a call that may only read. */
 export const mayOnlyRead = (fiber: AnyFiber): boolean =>
-  isOpen(fiber.context) || Option.exists(Context.getOption(fiber.context, StartedIn), (step) => step.isReadOnly) ||
-  heldLock(fiber) !== undefined
+  isOpen(fiber.context) || serviceOf(fiber, StartedIn)?.isReadOnly === true || heldLock(fiber) !== undefined
 
 const moveOut = "Move the call out of the transaction"
 
@@ -86,7 +80,7 @@ export const joinOr = <A, E>(
     }
 
     // only a receipt keeps a retried job or step from adding a row again
-    const isRepeatable = workOf(fiber) !== undefined && Option.isNone(Context.getOption(fiber.context, InReceipt))
+    const isRepeatable = workOf(fiber) !== undefined && serviceOf(fiber, InReceipt) === undefined
     if (isRepeatable && options.some(({ eachAttempt }) => eachAttempt === undefined)) {
       return refuse(
         "This code may run again, so make the transaction with SqlInbox.once. To take effect with each commit, " +

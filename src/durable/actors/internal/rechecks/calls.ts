@@ -1,6 +1,5 @@
 /** The calls to the owners that keep the rechecks and the admissions. */
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import { hash } from "node:crypto"
 import type { OutcomeUnknown } from "../../../../services/consensus/ReplicatedStateMachine.js"
 import type { Target } from "../calls/calls.js"
@@ -8,7 +7,7 @@ import { Refused } from "../errors.js"
 import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
 import { actorKey, hashed, partitionOf } from "../rows/rowKeys.js"
-import { CurrentOrigin } from "../step/Origin.js"
+import { runningOrigin } from "../step/Origin.js"
 import { pollMillis } from "./Ring.js"
 
 /** Every store has this partition. */
@@ -26,8 +25,8 @@ const inStep =
 export const recheck = Effect.fnUntraced(function*(node: Node, type: string, id: string) {
   const { env } = node
   if (typeof id !== "string") throw new TypeError(`the id of ${type} must be a string, got ${typeof id}`)
-  const origin = Option.getOrUndefined(yield* Effect.serviceOption(CurrentOrigin))
-  if (origin?.isOfStep === true && !origin.isEnded) throw new Error(inStep)
+  const origin = yield* runningOrigin
+  if (origin?.isOfStep === true) throw new Error(inStep)
   const caller = env.tasks.mode.outside(node.caller)
   if (caller === undefined) return
   const body = records.body.encode({ _tag: "Recheck", actor: digestOf(type, id) })

@@ -9,9 +9,8 @@
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
-import { type AnyFiber, hasFinalizers, withFiber } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, hasFinalizers, serviceOf, withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import * as Requests from "../../../../fibers/Requests.js"
 import type { Refused } from "../errors.js"
@@ -32,18 +31,17 @@ import type { Rounds } from "./Rounds.js"
 export class CurrentOrigin extends Context.Service<CurrentOrigin, Origin>()("synod/DurableActors/Origin") {}
 Requests.addService(CurrentOrigin)
 
-/** The step or the job of the running fiber, unless that has ended. */
-export const runningOrigin: Effect.Effect<Origin | undefined> = Effect.map(
-  Effect.serviceOption(CurrentOrigin),
-  (origin) => Option.isSome(origin) && !origin.value.isEnded ? origin.value : undefined
-)
+/** Returns the step or the job of a fiber, unless that has ended. */
+export const workOf = (fiber: AnyFiber): Origin | undefined => {
+  const origin = serviceOf(fiber, CurrentOrigin)
+  return origin?.isEnded === false ? origin : undefined
+}
+
+export const runningOrigin: Effect.Effect<Origin | undefined> = withFiber((fiber) => Effect.succeed(workOf(fiber)))
 
 /** Call it before a read of the stored data of actors. A running step notes it, and first waits for its actor's earlier steps. */
 export const noteOutsideRead = (): Effect.Effect<void> =>
-  Effect.flatMap(
-    Effect.serviceOption(CurrentOrigin),
-    (origin) => Option.isSome(origin) ? origin.value.beforeRead() : Effect.void
-  )
+  withFiber((fiber) => serviceOf(fiber, CurrentOrigin)?.beforeRead() ?? Effect.void)
 
 /** The step that has started a fiber. An actor that the step spawns keeps it, so that `self` refuses that actor later. */
 export class StartedIn extends Context.Service<StartedIn, Origin>()("synod/DurableActors/StartedIn") {}

@@ -5,8 +5,7 @@
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
-import { withFiber } from "../../../../actor/internal/fiber.js"
+import { serviceOf, withFiber } from "../../../../actor/internal/fiber.js"
 import { surrounded } from "../../../../fibers/Surroundings.js"
 import * as Clocks from "../../../../time/Clocks.js"
 
@@ -43,7 +42,7 @@ export class ViewWaits {
 /** Marks a wait for the rows of the actor. */
 export const forOwnRows = <A>(wait: Effect.Effect<A>): Effect.Effect<A> =>
   withFiber((fiber) => {
-    const waits = Option.getOrUndefined(Context.getOption(fiber.context, CurrentWaits))
+    const waits = serviceOf(fiber, CurrentWaits)
     if (waits === undefined) return wait
     waits.reading.add(fiber)
     return Effect.ensuring(wait, Effect.sync(() => waits.reading.delete(fiber)))

@@ -1,7 +1,6 @@
 /** The `self` of an actor. It passes each call to the running step, if the calling code belongs to that step. */
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
-import * as Option from "effect/Option"
 import { contextHere } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import type { Self } from "../Feature.js"
@@ -20,9 +19,7 @@ class StepCutOff extends Data.TaggedError("synod/StepCutOff")<{ readonly message
 
 const originHere = () => {
   const context = contextHere()
-  return context && Option.getOrUndefined(
-    Option.orElse(Context.getOption(context, CurrentOrigin), () => Context.getOption(context, StartedIn))
-  )
+  return context && (Context.getOrUndefined(context, CurrentOrigin) ?? Context.getOrUndefined(context, StartedIn))
 }
 
 /** While a step waits, the fibers, promises and timers of earlier steps may run. */

@@ -1,9 +1,7 @@
 /** The caller's side of a transaction: it sends all parts to the partition of the key, and decodes the result. */
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import { Buffer } from "node:buffer"
-import { withFiber } from "../../../../actor/internal/fiber.js"
+import { serviceOf, withFiber } from "../../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
 import * as Spans from "../../../../fibers/Spans.js"
@@ -163,7 +161,7 @@ export const transact = (node: Node, given: ReadonlyArray<unknown>, options: Cal
   withFiber((fiber): Answers => {
     const { env, env: { settings, tasks } } = node
     checkOptions(options, "ask")
-    const current = Option.getOrUndefined(Context.getOption(fiber.context, CurrentOrigin))
+    const current = serviceOf(fiber, CurrentOrigin)
     if (current?.isCutOff === true) return current.job?.whenCutOff?.() ?? Effect.fail(cutOff())
     const origin = current?.isEnded === false ? current : undefined
     if (origin?.isOfStep === true) throw new Error(inHandler)
