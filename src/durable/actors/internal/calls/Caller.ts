@@ -18,6 +18,7 @@ import { addressOf, unescaped } from "../rows/rowKeys.js"
 import { CallBytes, isLarge } from "../runtime/CallBytes.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import { Histogram } from "../runtime/Histogram.js"
+import { addCount } from "../step/counts.js"
 import { noteFailedCall } from "../step/journal.js"
 import type { Blocked } from "../step/Origin.js"
 import { refusalOfRequest } from "./openTransactions.js"
@@ -195,9 +196,7 @@ export class Caller {
   }
 
   private count(callee: string, body: Uint8Array, sign: 1 | -1): void {
-    const count = (this.counts.get(callee) ?? 0) + sign
-    if (count === 0) this.counts.delete(callee)
-    else this.counts.set(callee, count)
+    addCount(this.counts, callee, sign)
     if (isLarge(body.length)) this.bytes.add(callee, sign * body.length)
   }
 

@@ -10,6 +10,7 @@ import { type Epoch, removal, type Row } from "../partition/Epoch.js"
 import { type CollectionHead, garbageRow, reminderNameRow } from "../rows/records.js"
 import { generationPrefix, reminderNames } from "../rows/rowKeys.js"
 import { beyondAll } from "../rows/sortKeys.js"
+import { addCount } from "../step/counts.js"
 import { readable } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
 
@@ -57,15 +58,9 @@ export class Collector {
     return hasRoom ? undefined : this.progress.await
   }
 
-  private count(actor: string, change: 1 | -1): void {
-    const count = (this.counts.get(actor) ?? 0) + change
-    if (count === 0) this.counts.delete(actor)
-    else this.counts.set(actor, count)
-  }
-
   /** Call the result when the marker is durable. */
   add(actor: string, { generation, name }: Pick<CollectionHead, "generation" | "name">): () => void {
-    this.count(actor, 1)
+    addCount(this.counts, actor, 1)
     return () => {
       this.generations.set(generation, { actor, name, after: generationPrefix(generation) })
       if (!this.isRunning) this.next()
@@ -106,7 +101,7 @@ export class Collector {
       if (hasMore) generations.set(generation, position)
       else {
         remove("counters", prefix + generation)
-        this.count(position.actor, -1)
+        addCount(this.counts, position.actor, -1)
       }
     }
     yield* epoch.commit({ writes })

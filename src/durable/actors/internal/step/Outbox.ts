@@ -12,6 +12,7 @@ import type { Epoch, Send } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import { addressOf, part, unescaped } from "../rows/rowKeys.js"
 import { nameOf, type Wait } from "../runtime/Waits.js"
+import { addCount } from "./counts.js"
 
 /** A send or a job. The first character of an account is its kind. */
 export interface Charge {
@@ -116,9 +117,7 @@ export class Outbox {
 
   /** Adds or removes an entry of an actor that is not a send. */
   hold(epoch: Epoch, actorKey: string, charge: Charge, sign: 1 | -1): void {
-    const count = (this.held.get(actorKey) ?? 0) + sign
-    if (count === 0) this.held.delete(actorKey)
-    else this.held.set(actorKey, count)
+    addCount(this.held, actorKey, sign)
     this.count(epoch, charge, sign)
   }
 
@@ -127,10 +126,8 @@ export class Outbox {
     if (sums === undefined) return
     this.bytes += sign * bytes
     for (const account of [total, ...accounts]) {
-      const sum = (sums.get(account) ?? 0) + sign * bytes
+      const sum = addCount(sums, account, sign * bytes)
       invariant(sum >= 0, "a send or a job ends once")
-      if (sum === 0) sums.delete(account)
-      else sums.set(account, sum)
     }
   }
 

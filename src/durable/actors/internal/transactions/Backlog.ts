@@ -5,6 +5,7 @@
  */
 import type { Environment } from "../partition/Environment.js"
 import { senderIn } from "../rows/origins.js"
+import { addCount } from "../step/counts.js"
 import type { Draft } from "../step/Draft.js"
 import { describeActor, type Outbox } from "../step/Outbox.js"
 import type { Refused } from "../step/Result.js"
@@ -17,12 +18,6 @@ export interface Started {
 }
 
 const noRoom = "the store has too little room for further transactions; delete actors, or raise maxStateBytes"
-
-const add = (sums: Map<string, number>, key: string, amount: number): void => {
-  const sum = (sums.get(key) ?? 0) + amount
-  if (sum === 0) sums.delete(key)
-  else sums.set(key, sum)
-}
 
 const accountsOf = ({ actors, starter }: Started): ReadonlySet<string> => new Set([starter, ...actors])
 
@@ -39,8 +34,8 @@ export class Backlog {
   count(started: Started, isInherited: boolean, sign: 1 | -1): void {
     this.bytes += sign * started.bytes
     if (isInherited) this.inheritedBytes += sign * started.bytes
-    add(this.counts, started.starter, sign)
-    for (const actor of accountsOf(started)) add(this.accounts, actor, sign * started.bytes)
+    addCount(this.counts, started.starter, sign)
+    for (const actor of accountsOf(started)) addCount(this.accounts, actor, sign * started.bytes)
   }
 
   /** Returns why a step cannot start these transactions. */
