@@ -29,9 +29,9 @@ type Result = Effect.Effect<records.Outcome, Refused | OutcomeUnknown>
 export interface OutgoingCall {
   readonly partition: number
   /** The key of the actor. The calls to one actor get only a share of `maxCalls`. */
-  readonly callee?: string
+  readonly callee?: string | undefined
   /** The key of the actor whose step or job calls. */
-  readonly from?: string
+  readonly from?: string | undefined
   readonly body: Uint8Array
   readonly timeout: number
   readonly blocked?: Blocked | undefined
@@ -39,15 +39,9 @@ export interface OutgoingCall {
   readonly isVerdict?: boolean
 }
 
-interface Waiting {
-  readonly callee: string | undefined
-  readonly from: string | undefined
-  readonly blocked: OutgoingCall["blocked"]
-  readonly isVerdict: boolean
+interface Waiting extends Omit<OutgoingCall, "timeout"> {
   /** Set if a virtual actor calls. */
   readonly lease: Lease | undefined
-  readonly partition: number
-  readonly body: Uint8Array
   sequence: number
   readonly beganAt: number
   readonly deadline: number
@@ -145,17 +139,8 @@ export class Caller {
   ): void {
     const { blocked, body, callee, from, isVerdict = false, partition, timeout } = outgoing
     const { driver, membership, tasks } = this.env
-    const problem = this.problem ?? refusalUnder(lease)
-    if (problem !== undefined) return resume(this.failure({ body, callee }, problem))
-    // the call would only wait for its deadline, and end without naming the cause
-    const rivalry = from === undefined ? this.env.timelines.problem ?? this.env.store.services?.rivalry() : undefined
-    if (rivalry !== undefined) {
-      return resume(this.failure({ body, callee }, new Refused({ reason: "Unreachable", detail: rivalry })))
-    }
-    const overload = isVerdict ? undefined : this.overloadFor(outgoing)
-    if (overload !== undefined) {
-      return resume(this.failure({ body, callee }, new Refused({ reason: "Overloaded", detail: overload })))
-    }
+    const problem = this.problem ?? refusalUnder(lease) ?? this.obstacleTo(outgoing)
+    if (problem !== undefined) return resume(this.failure(outgoing, problem))
     if (callee !== undefined) this.count(callee, body, 1)
     if (isVerdict) this.verdicts++
     const beganAt = tasks.now()
@@ -180,6 +165,15 @@ export class Caller {
     blocked?.probes.add(waiting.probe = () => this.probe(waiting))
     driver.request({ _tag: "Ask", partition, sentAt: membership.stamp(), body })
     onInterruption(asker, () => this.abandon(waiting))
+  }
+
+  private obstacleTo(outgoing: OutgoingCall): Refused | undefined {
+    const { store, timelines } = this.env
+    // the call would only wait for its deadline, and end without naming the cause
+    const rivalry = outgoing.from === undefined ? timelines.problem ?? store.services?.rivalry() : undefined
+    if (rivalry !== undefined) return new Refused({ reason: "Unreachable", detail: rivalry })
+    const overload = outgoing.isVerdict ? undefined : this.overloadFor(outgoing)
+    return overload === undefined ? undefined : new Refused({ reason: "Overloaded", detail: overload })
   }
 
   /** Returns why no further call like this one may wait, if a limit says so. */
@@ -333,15 +327,10 @@ export class Caller {
         : isImporter(owner)
         ? obstacleOf(owner)
         : `${owner.slice(owner.indexOf(":") + 1)} owns the actor, and cannot be reached`
-      end(
-        waiting,
-        this.failure(
-          waiting,
-          waiting.isSent
-            ? new OutcomeUnknown({ reason: problem === undefined ? "Deadline" : "Stopped" })
-            : problem ?? new Refused({ reason: "Unreachable", detail })
-        )
-      )
+      const error = waiting.isSent
+        ? new OutcomeUnknown({ reason: problem === undefined ? "Deadline" : "Stopped" })
+        : problem ?? new Refused({ reason: "Unreachable", detail })
+      end(waiting, this.failure(waiting, error))
     }
   }
 

@@ -278,17 +278,11 @@ export const call = (
       // a handler joins no rows, and those that it waited for might need its actor
       const rows = work?.isOfStep === true ? undefined : awaitJoinedRows(target, fiber, timeout)
       const deadline = tasks.now() + timeout
+      const leave = (timeout: number) =>
+        exchange(target, mode, { partition, callee, from: origin?.actorKey, body, timeout, blocked })
       const sent = origin === undefined
-        ? exchange(target, mode, { partition, callee, body, timeout, blocked })
-        : Effect.flatMap(origin.gate(target, deadline, blocked), () =>
-          exchange(target, mode, {
-            partition,
-            callee,
-            from: origin.actorKey,
-            body,
-            timeout: deadline - tasks.now(),
-            blocked
-          }))
+        ? leave(timeout)
+        : Effect.flatMap(origin.gate(target, deadline, blocked), () => leave(deadline - tasks.now()))
       return Effect.flatMap(rows === undefined ? sent : Effect.andThen(rows, sent), (outcome) => {
         onAnswer?.(outcome)
         return outcome._tag === "Refused" ? onMisuse(outcome.detail) : result(outcome)

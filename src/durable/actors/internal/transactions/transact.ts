@@ -125,7 +125,7 @@ const exchange = (
     caller.call({
       partition: partitionOf(begin.actorKey, env.store.partitions),
       callee: begin.actorKey,
-      ...from !== undefined && { from },
+      from,
       body,
       timeout: deadline - env.tasks.now()
     })
