@@ -7,7 +7,7 @@ import type { Holder } from "../../../../services/internal/heldLocks.js"
 import type { Delivery } from "../partition/Epoch.js"
 import type * as records from "../rows/records.js"
 import type { PreparedStep } from "../rows/transactions.js"
-import type { Draft } from "../step/Draft.js"
+import type { Draft, Handled } from "../step/Draft.js"
 import type { Call, Input } from "../step/Input.js"
 import type { Ending } from "../step/prepared.js"
 import type { Refused, Result } from "../step/Result.js"
@@ -65,7 +65,7 @@ export interface WaitingCall extends Call {
  * An entry of a mailbox. The core does not ask of which kind it is: each kind brings its own part of the step, and decides
  * what becomes of it after a refusal or a crash. `Item` has the usual answers.
  */
-export interface MailboxItem extends Input {
+export interface MailboxItem extends Handled {
   /** The message itself, if the runtime has made it at this node. */
   readonly decoded?: Tagged
   readonly call: WaitingCall | undefined
@@ -83,10 +83,6 @@ export interface MailboxItem extends Input {
   hasEnded: boolean
   /** Returns why the item itself cannot begin, if there is a reason. */
   admit?(actor: Actor): Admission | undefined
-  /** Adds what its step does whatever the handler does. It may throw. */
-  begin(draft: Draft, decoded?: Tagged): void
-  /** Its step is durable. */
-  committed?(outcome: Uint8Array): void
   /** Its attempt has crashed. */
   onCrash(actor: Actor, cause: Cause.Cause<unknown>): void
   /** The node has refused its step. */

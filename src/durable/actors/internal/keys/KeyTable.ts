@@ -14,6 +14,7 @@ import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import type { Tagged } from "../../../../actor/internal/types.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
+import type { CallKey } from "../activation/types.js"
 import { deadLetterOf, textOf } from "../errors.js"
 import type { Cursor, DueRows, Timeline } from "../partition/DueRows.js"
 import { type Delivery, done, type Epoch, removal, type Row } from "../partition/Epoch.js"
@@ -24,7 +25,6 @@ import type { Expiry } from "../runtime/Reads.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { comparable, hasUnreadPayload } from "../schemas/taskMessages.js"
 import { noteRepeatedKey } from "../step/journal.js"
-import type { Identity } from "../step/Origin.js"
 import { readable } from "../stores/listings.js"
 import { digestOf, isSameMessage } from "./digest.js"
 import { type Mark, MarkCount } from "./MarkCount.js"
@@ -34,6 +34,7 @@ import {
   actorHashOf,
   isPointer,
   longMark,
+  type Named,
   nameOf,
   namesOf,
   namesOfDerived,
@@ -42,25 +43,15 @@ import {
   shortNameOf
 } from "./rowNames.js"
 
-/** The right to execute a message with a key. Others with that key wait until it is released. */
-export interface Reservation {
-  /** Returns the name of the message, which is the same for each repetition. */
-  readonly identity: () => Identity
-  readonly isDerived: boolean
-  /** The row of its key, if that leaves a mark. */
-  readonly lastingRow?: string | undefined
+/** A new key, as its table gives it out. Release it when its rows are durable, or when the message is not executed. */
+export interface Reservation extends Omit<CallKey, "begin"> {
   /** Call it before the handler, which may change the message. */
   readonly identify: (message: Tagged) => void
   readonly rowsFor: (outcome: Uint8Array, isDeadLetter: boolean) => ReadonlyArray<Row>
-  /** Call it when the rows are durable, or when the message is not executed. */
-  readonly release: () => void
 }
 
-/** A key, with the actor to which it belongs, and the `origin` of its call. */
-export interface Keyed {
-  readonly actorKey: string
+export interface Keyed extends Named {
   readonly key: records.Key
-  readonly origin?: string | undefined
 }
 
 /** A message with a key, at the owner of its actor. */

@@ -53,7 +53,7 @@ const hashOfCopy = (actorHash: string, name: string, origin: string | undefined)
 }
 
 /** A key, with the actor to which it belongs, and the `origin` of its call. */
-interface Named {
+export interface Named {
   readonly actorKey: string
   readonly key: Pick<records.Key, "isDerived" | "text">
   readonly origin?: string | undefined

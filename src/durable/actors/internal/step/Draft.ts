@@ -3,6 +3,7 @@
  * `commit.ts` submits the draft. So to undo a step, it is enough to drop its draft.
  */
 import type * as Effect from "effect/Effect"
+import type { Tagged } from "../../../../actor/internal/types.js"
 import type { ForeignWrites } from "../../../../protocols/durable-actors/Rows.js"
 import { invariant } from "../errors.js"
 import type { Row, Send } from "../partition/Epoch.js"
@@ -65,6 +66,14 @@ export type Deferral = (
   readonly apply: () => void
   readonly onDurable?: () => void
 } | Refused
+
+/** An input, with its own share of the step that handles it. */
+export interface Handled extends Input {
+  /** Adds what the step does whatever the handler does, such as the removal of a reminder that fires. It may throw. */
+  begin(draft: Draft, decoded?: Tagged): void
+  /** Called when a step that has ended the input is durable. */
+  committed?(outcome: Uint8Array): void
+}
 
 /** A feature that takes part in steps. */
 export interface PartOwner<Part extends StepPart> {

@@ -9,12 +9,11 @@
  * `apply` run without a pause, so no other step can use up the room that `check` has found.
  */
 import type * as Effect from "effect/Effect"
-import type { Tagged } from "../../../../actor/internal/types.js"
 import { invariant } from "../errors.js"
 import type { Feature } from "../Feature.js"
 import { done, type Row, sizeOf } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
-import { Draft } from "./Draft.js"
+import { Draft, type Handled } from "./Draft.js"
 import type { Input } from "./Input.js"
 import { checkLimits, type Fit } from "./limits.js"
 import type { Memory } from "./Memory.js"
@@ -34,14 +33,6 @@ export interface StepServices {
 export interface Stepper extends Subject {
   readonly memory: Memory
   readonly services: StepServices
-}
-
-/** An input, with its own share of the step that handles it. */
-export interface Handled extends Input {
-  /** Adds what the step does whatever the handler does, such as the removal of a reminder that fires. It may throw. */
-  begin(draft: Draft, decoded?: Tagged): void
-  /** Called when a step that has ended the input is durable. */
-  committed?(outcome: Uint8Array): void
 }
 
 export const open = (actor: Stepper, input: Input): Draft =>
