@@ -93,7 +93,6 @@ interface Own {
 /** The same class at another release. `translate` throws for a message that it cannot express. */
 interface Other {
   readonly root: Described
-  readonly defaults: ReadonlySet<string>
   readonly translate: (bytes: Uint8Array) => Uint8Array
 }
 
@@ -101,10 +100,8 @@ const none: ReadonlySet<string> = new Set()
 
 const classes = new WeakMap<ActorType, Map<string, Own>>()
 
-const classIn = (type: ActorType, tag: string): Own => {
-  const known = classes.get(type) ?? classes.set(type, new Map()).get(type)!
-  return known.get(tag) ?? known.set(tag, ownOf(type, tag)).get(tag)!
-}
+const classIn = (type: ActorType, tag: string): Own =>
+  classes.getOrInsertComputed(type, () => new Map()).getOrInsertComputed(tag, () => ownOf(type, tag))
 
 const ownOf = (type: ActorType, tag: string): Own => {
   const { jobs = [], messages, private: hidden = [] } = type.declared
@@ -129,15 +126,15 @@ const ownOf = (type: ActorType, tag: string): Own => {
     hasChangingDefault: fieldsOf(root).some((field) => field.default === null),
     others: new WeakMap()
   }
-  own.defaults = defaultsOf(own, root)
+  own.defaults = defaultsOf(own)
   return own
 }
 
 const fieldsOf = (root: Described) => partsOf(root).flatMap(({ shape }) => shape.kind === "struct" ? shape.fields : [])
 
-const defaultsOf = (own: Own, root: Described): ReadonlySet<string> => {
+const defaultsOf = (own: Own): ReadonlySet<string> => {
   const defaults = new Set<string>()
-  for (const { default: hex, name, of } of fieldsOf(root)) {
+  for (const { default: hex, name, of } of fieldsOf(own.root)) {
     if (typeof hex !== "string") continue
     const digest = new Digest().string(name)
     Result.try(() => new Content(Buffer.from(hex, "hex"), own, none).add(digest, of))
@@ -171,7 +168,6 @@ const otherOf = (type: ActorType, own: Own, format: Format): Other | undefined =
     const run = runOf(relateSides(side, written))
     return {
       root: written.node,
-      defaults: defaultsOf(own, written.node),
       translate: (bytes) => run === undefined ? bytes : bytesOf((writer) => run(new Reader(bytes), writer))
     }
   }))
