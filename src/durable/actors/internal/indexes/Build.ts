@@ -19,7 +19,6 @@ import { readable } from "../stores/listings.js"
 import {
   anyCompleteSince,
   buildKey,
-  completeSince,
   type Derived,
   derivedOf,
   entriesOf,
@@ -174,7 +173,7 @@ export class Build {
   }
 
   private isComplete(fingerprint: string): boolean {
-    return completeSince(this.row, fingerprint) !== undefined
+    return anyCompleteSince(this.row, [fingerprint]) !== undefined
   }
 
   /** Returns the complete indexes in which an actor has another entry than it should. */
@@ -204,16 +203,21 @@ export class Build {
   }
 
   /** Ends the queries of an index whose function has changed. Other partitions may keep the old one, so only a new fingerprint repairs it. */
-  private outdate({ fingerprint, fingerprints, name }: Index): void {
-    const { row: { outdated }, site: { epoch }, type } = this
-    if (outdated.includes(fingerprint)) return
-    epoch.env.tasks.warn(`index ${type.name} ${name}`, `the index ${name} of ${type.name} ${outdatedText(false)}`)
-    this.change({ outdated: [...new Set([...outdated, ...fingerprints])] })
+  private outdate(index: Index): void {
+    const { outdated } = this.row
+    if (outdated.includes(index.fingerprint)) return
+    this.warnOfDifference(index, false)
+    this.change({ outdated: [...new Set([...outdated, ...index.fingerprints])] })
+  }
+
+  private warnOfDifference({ name }: Index, mayBeComputed: boolean): void {
+    const { site: { epoch: { env: { tasks } } }, type } = this
+    tasks.warn(`index ${type.name} ${name}`, `the index ${name} of ${type.name} ${outdatedText(mayBeComputed)}`)
   }
 
   /** Looks for a change that the fingerprint of an index should have shown, as when its `version` was not raised. */
   private checkSample(): Work {
-    const { pass, site: { epoch, turns }, type } = this
+    const { pass, site: { turns }, type } = this
     if (!this.isComplete(statesFingerprint(type))) return Effect.void
     return Effect.map(turns.withPermits(1)(pass.actors("", sampleSize)), ({ rows }) => {
       for (const row of rows) {
@@ -221,11 +225,7 @@ export class Build {
           const index of readable(() => row.state && this.differing(row, entriesOf(type, this.stateOf(row)))).flat()
         ) {
           if (this.mayBeComputed(row)) {
-            const { name } = index
-            epoch.env.tasks.warn(
-              `index ${type.name} ${name}`,
-              `the index ${name} of ${type.name} ${outdatedText(true)}`
-            )
+            this.warnOfDifference(index, true)
             this.reopen(this.versionsOf(index), { after: "" })
           } else this.outdate(index)
         }

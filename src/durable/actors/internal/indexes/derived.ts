@@ -98,11 +98,7 @@ export const isComputed = (type: ActorType, format: Format | undefined): boolean
   (format.manifest.version < type.manifest.version ||
     type.findings("state", "", format).some(({ change }) => change === "filled"))
 
-/** Returns the epoch since which a partition has had something for all its actors. */
-export const completeSince = (row: BuildRow | undefined, fingerprint: string | undefined): number | undefined =>
-  row?.complete.find(([other]) => other === fingerprint)?.[1]
-
-/** Like `completeSince`, for the fingerprints of one index. They name the same function, so one of them is enough. */
+/** Returns the epoch since which a partition has had something for all its actors. Any of its `fingerprints` is enough. */
 export const anyCompleteSince = (row: BuildRow | undefined, fingerprints: ReadonlyArray<string>): number | undefined =>
   row?.complete.find(([other]) => fingerprints.includes(other))?.[1]
 
