@@ -4,15 +4,16 @@ import type { JobRecord, NoteRecord } from "../journal/Journal.js"
 import type { Environment } from "../partition/Environment.js"
 import * as records from "../rows/records.js"
 import type { ActorType } from "../schemas/ActorType.js"
+import type { Kind } from "../schemas/manifests.js"
 import { readable } from "../stores/listings.js"
 
+/** Returns undefined if this node cannot read the value. */
+const decoded = ({ formats }: Environment, type: ActorType | undefined, kind: Kind, value: records.Value): unknown =>
+  readable(() => type && formats.has(type, value) ? type.read(kind, value, formats.of(type, value)) : undefined)[0]
+
 /** A message that this node cannot read has only its tag. */
-export const messageOf = ({ formats }: Environment, type: ActorType | undefined, value: records.Value): Tagged =>
-  readable(() =>
-    type !== undefined && formats.has(type, value)
-      ? type.read("message", value, formats.of(type, value)) as Tagged // it is a message class
-      : undefined
-  )[0] ?? { _tag: value.tag }
+export const messageOf = (env: Environment, type: ActorType | undefined, value: records.Value): Tagged =>
+  decoded(env, type, "message", value) as Tagged | undefined ?? { _tag: value.tag } // it is a message class
 
 /** Returns the key that a caller has given, without the name of its user. */
 export const keyOf = (key: records.Key | undefined): string | undefined => {
@@ -65,14 +66,10 @@ export const noteFailedCall = (
 /** Notes a call that gets the stored `outcome` of its key. */
 export const noteRepeatedKey = (env: Environment, bytes: Uint8Array, outcome: Uint8Array): void =>
   noteCall(env, bytes, ({ key, message }, type) => {
-    const [value] = readable(() => {
-      const stored = records.outcome.decode(outcome)
-      if ((stored._tag !== "Success" && stored._tag !== "Failure") || type === undefined) return undefined
-      const kind = stored._tag === "Success" ? "success" : "failure"
-      return env.formats.has(type, stored.value)
-        ? type.read(kind, stored.value, env.formats.of(type, stored.value))
-        : undefined
-    })
+    const [stored] = readable(() => records.outcome.decode(outcome))
+    const value = stored?._tag === "Success" || stored?._tag === "Failure"
+      ? decoded(env, type, stored._tag === "Success" ? "success" : "failure", stored.value)
+      : undefined
     const text = `gets ${message.tag} again${withKey(key)}, and only repeats its stored answer`
     return { text, value, bytes: outcome.length, isUnusual: true }
   })
