@@ -153,8 +153,7 @@ export class CollectionDraft {
 
   /** Applies the writes that wait. Other fibers of the step may write meanwhile. */
   load(count = 16): Effect.Effect<void> {
-    const keys: Array<string> = []
-    for (const key of this.waiting.keys()) if (keys.push(key) >= count) break
+    const keys = this.waiting.keys().take(count).toArray()
     if (keys.length === 0) return Effect.void
     return Effect.flatMap(this.read(keys), (rows) => {
       keys.forEach((key, i) => {
@@ -171,7 +170,7 @@ export class CollectionDraft {
     if (known === null || (known !== undefined && this.prepare(known) === undefined)) return Effect.succeed(known)
     return Effect.flatMap(
       this.read([key]),
-      ([row]) => this.waiting.has(key) || this.edits.has(this.prefix + key) ? this.get(key) : Effect.succeed(row!)
+      ([row]) => this.isWritten(key) ? this.get(key) : Effect.succeed(row!)
     )
   }
 

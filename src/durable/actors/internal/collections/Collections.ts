@@ -29,9 +29,7 @@ export class Collections implements Feature {
   }
 
   of(actor: Subject): ActorCollections {
-    let found = this.actors.get(actor)
-    if (found === undefined) this.actors.set(actor, found = new ActorCollections(actor, this.cache, this.host.onResize))
-    return found
+    return this.actors.getOrInsertComputed(actor, () => new ActorCollections(actor, this.cache, this.host.onResize))
   }
 
   /** The collector continues the deletions that earlier owners have begun. */

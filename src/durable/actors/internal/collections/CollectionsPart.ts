@@ -6,7 +6,6 @@ import { removal, type Row } from "../partition/Epoch.js"
 import { generationPrefix, reminderNames } from "../rows/rowKeys.js"
 import { beyondAll } from "../rows/sortKeys.js"
 import type { Draft, PartOwner, StepPart } from "../step/Draft.js"
-import type { Refused } from "../step/Result.js"
 import type { ActorCollections } from "./ActorCollections.js"
 import type { Changes } from "./Changes.js"
 import { type Collector, markerOf } from "./Collector.js"
@@ -81,7 +80,7 @@ export class CollectionsPart implements StepPart {
     return Effect.map(pages, (all) => void (this.cleared = all.flat()))
   }
 
-  write(): Refused | undefined {
+  write(): void {
     const { changes: { discarded, drafts, losses, result }, draft, replacesState } = this
     const { collections: before = [] } = draft.before
     const moves = this.collections.moves.filter(({ head }) =>
@@ -102,7 +101,6 @@ export class CollectionsPart implements StepPart {
     if (heads.length !== before.length || heads.some((head, i) => head !== before[i])) {
       draft.row = { ...draft.row, collections: heads.length === 0 ? undefined : heads }
     }
-    return undefined
   }
 
   fill(room: number): void {

@@ -3,8 +3,7 @@
  *
  * They may be larger than a step. So they are written before it, and count as garbage until that step removes the markers.
  */
-import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
-import type { Row } from "../partition/Epoch.js"
+import { type Row, sizeOfRow } from "../partition/Epoch.js"
 import { fitted } from "../partition/json.js"
 import type { CollectionHead } from "../rows/records.js"
 import { generationPrefix } from "../rows/rowKeys.js"
@@ -12,8 +11,6 @@ import type { Entry } from "../schemas/ActorType.js"
 import type { Subject } from "../step/Subject.js"
 import { markerOf } from "./Collector.js"
 import { RowCodec } from "./RowCodec.js"
-
-const bytesOf = ({ key, value }: Row): number => overheadBytes + key.length + value!.length
 
 export class Move {
   readonly head: CollectionHead
@@ -31,7 +28,7 @@ export class Move {
       return { table: "actors", key: generationPrefix(generation) + sortKey, value: change(null) }
     })
     this.head = { name, generation, size: entries.length, last, format: subject.type.format }
-    this.bytes = this.rows.reduce((sum, row) => sum + bytesOf(row), 0)
+    this.bytes = this.rows.reduce((sum, row) => sum + sizeOfRow(row), 0)
   }
 
   /** Returns the rows in portions that each fit into a step. The first has the marker. */
@@ -40,12 +37,12 @@ export class Move {
     const batches = [[markerOf(this.head)]]
     let bytes = 0
     for (const row of fitted(this.rows, maxStepBytes)) {
-      if (bytes + bytesOf(row) > maxStepBytes / 4) {
+      if (bytes + sizeOfRow(row) > maxStepBytes / 4) {
         batches.push([])
         bytes = 0
       }
       batches.at(-1)!.push(row)
-      bytes += bytesOf(row)
+      bytes += sizeOfRow(row)
     }
     return batches
   }
