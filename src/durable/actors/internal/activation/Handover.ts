@@ -12,7 +12,7 @@
  */
 import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
 import * as Durations from "../../../../time/Durations.js"
-import type { Partition } from "../Feature.js"
+import type { Feature, Partition } from "../Feature.js"
 import type { Environment } from "../partition/Environment.js"
 import type { Activation } from "./Activation.js"
 import { interruptOf, isInAttempt, waitOf } from "./Lifecycle.js"
@@ -26,9 +26,7 @@ export interface Moving extends Partition {
 export interface Mover {
   readonly env: Environment
   readonly stops: Stops
-  onBegun(partition: Moving): void
-  /** True if a feature has work that cannot move. */
-  isDelayed(partition: Moving): boolean
+  readonly features: ReadonlyArray<Feature>
   /** Stops an actor so that its finalizers run. Its waiting items pass to a new activation. */
   restart(actor: Activation): void
   /** Interrupts what still runs, and gives the partition up. */
@@ -143,7 +141,9 @@ export class Handover {
     if (now >= this.deadline) return this.move()
     // the other actors end their steps and run their finalizers in the last window, so that the deadline cuts off none of those
     const isLastWindow = now >= this.deadline - this.window
-    const isDelayed = [...this.partitions].some((partition) => mover.isDelayed(partition))
+    const isDelayed = [...this.partitions].some(({ epoch }) =>
+      mover.features.some((one) => one.delaysHandover?.(epoch))
+    )
     this.isDelayed = isDelayed && !isLastWindow
     if (isLastWindow) this.blockers = []
     if (this.isOpen) {

@@ -23,7 +23,7 @@ export class Handovers {
       handover.delete(partition)
       if (handover === this.last && handover.partitions.size === 0) this.last = undefined // its timer has ended
     })
-    mover.onBegun(partition)
+    for (const feature of mover.features) feature.onHandover?.(epoch)
     handover.poke()
   }
 

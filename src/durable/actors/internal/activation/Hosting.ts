@@ -86,14 +86,6 @@ export class Hosting<Features extends Record<string, Feature> = Record<string, F
     if (partition !== undefined) this.handovers.begin(partition)
   }
 
-  onBegun({ epoch }: Moving): void {
-    for (const feature of this.features) feature.onHandover?.(epoch)
-  }
-
-  isDelayed({ epoch }: Moving): boolean {
-    return this.features.some((feature) => feature.delaysHandover?.(epoch))
-  }
-
   /** Ends a handover. Messages that have not begun stay with their senders, which send them to the next owner. */
   move(partition: Moving): void {
     const { actors, epoch } = partition
