@@ -1,5 +1,7 @@
 /** The commands of the machine of a store, and their results. Logs contain these bytes, so they never change. */
-import type { Codec, Reader, Writer } from "../../../../network/Codec.js"
+import type { Codec } from "../../../../network/Codec.js"
+import type { Layout } from "../../../../network/codec/combinators.js"
+import { constant, list, oneOf, string, struct, union, varint } from "../../../../network/codec/combinators.js"
 import { trusted } from "../../../../network/codec/conformance/conformance.js"
 import type { Batch, Claim, ForeignWrites, Table, Verdict, Write } from "../../../../protocols/durable-actors/Rows.js"
 import { hasForeign } from "./arguments.js"
@@ -36,18 +38,6 @@ export const codes: Readonly<Record<Table, string>> = {
 
 const tables = new Map(Object.entries(codes).map(([table, code]) => [code.charCodeAt(0), table as Table]))
 
-const list = <A>(element: Codec<A>): Codec<ReadonlyArray<A>> => ({
-  encode: (all, writer) => {
-    writer.varint(all.length)
-    for (const one of all) element.encode(one, writer)
-  },
-  decode: (reader) => {
-    const all: Array<A> = []
-    for (let count = reader.count(); count > 0; count--) all.push(element.decode(reader))
-    return all
-  }
-})
-
 const writes = list<Write<Uint8Array>>({
   encode: ({ key, table, value }, writer) => {
     writer.u8(codes[table].charCodeAt(0))
@@ -63,97 +53,36 @@ const writes = list<Write<Uint8Array>>({
   }
 })
 
-const claims = list<Claim>({
-  encode: ({ epoch, owner, partition }, writer) => {
-    writer.varint(partition)
-    writer.varint(epoch)
-    writer.string(owner)
-  },
-  decode: (reader) => ({ partition: reader.varint(), epoch: reader.varint(), owner: reader.string() })
-})
+const claims = list(struct<Claim>({ partition: varint, epoch: varint, owner: string }))
+const batches = list(struct<Batch<Uint8Array>>({ partition: varint, epoch: varint, sequence: varint, writes }))
+const foreign = list(struct<ForeignWrites<Uint8Array>>({ partition: varint, epoch: varint, writes }))
 
-const batches = list<Batch<Uint8Array>>({
-  encode: (batch, writer) => {
-    writer.varint(batch.partition)
-    writer.varint(batch.epoch)
-    writer.varint(batch.sequence)
-    writes.encode(batch.writes, writer)
+/** The foreign writes of each batch follow the batches. */
+const withForeign: Layout<ReadonlyArray<Batch<Uint8Array>>> = {
+  encode: (all, writer) => {
+    batches.encode(all, writer)
+    for (const batch of all) foreign.encode(batch.foreign ?? [], writer)
   },
-  decode: (reader) => ({
-    partition: reader.varint(),
-    epoch: reader.varint(),
-    sequence: reader.varint(),
-    writes: writes.decode(reader)
+  decode: (reader) => batches.decode(reader).map((batch) => ({ ...batch, foreign: foreign.decode(reader) }))
+}
+
+export const command: Codec<Command> = trusted({
+  format: "actor-store-command/1",
+  ...union<Command>("command", {
+    Create: [0, { partitions: varint }],
+    Coordinate: [1, { writes, claims }],
+    Commit: {
+      any: [
+        [5, { batches: withForeign, isFull: constant(true) }, (one) => one.isFull && one.batches.some(hasForeign)],
+        [4, { batches: withForeign, isFull: constant(false) }, (one) => one.batches.some(hasForeign)],
+        [3, { batches, isFull: constant(true) }, (one) => one.isFull],
+        [2, { batches, isFull: constant(false) }]
+      ]
+    }
   })
 })
-
-const foreign = list<ForeignWrites<Uint8Array>>({
-  encode: (part, writer) => {
-    writer.varint(part.partition)
-    writer.varint(part.epoch)
-    writes.encode(part.writes, writer)
-  },
-  decode: (reader) => ({ partition: reader.varint(), epoch: reader.varint(), writes: writes.decode(reader) })
-})
-
-const CREATE = 0
-const COORDINATE = 1
-const COMMIT = 2
-const COMMIT_IF_NO_GROWTH = 3
-/** The foreign writes of each batch follow the batches. */
-const FOREIGN = 4
-const FOREIGN_IF_NO_GROWTH = 5
-
-const encode = (command: Command, writer: Writer): void => {
-  switch (command._tag) {
-    case "Create":
-      writer.u8(CREATE)
-      return writer.varint(command.partitions)
-    case "Coordinate":
-      writer.u8(COORDINATE)
-      writes.encode(command.writes, writer)
-      return claims.encode(command.claims, writer)
-    case "Commit":
-      if (command.batches.some(hasForeign)) {
-        writer.u8(command.isFull ? FOREIGN_IF_NO_GROWTH : FOREIGN)
-        batches.encode(command.batches, writer)
-        return command.batches.forEach((batch) => foreign.encode(batch.foreign ?? [], writer))
-      }
-      writer.u8(command.isFull ? COMMIT_IF_NO_GROWTH : COMMIT)
-      return batches.encode(command.batches, writer)
-  }
-}
-
-const decode = (reader: Reader): Command => {
-  const kind = reader.u8()
-  switch (kind) {
-    case CREATE:
-      return { _tag: "Create", partitions: reader.varint() }
-    case COORDINATE:
-      return { _tag: "Coordinate", writes: writes.decode(reader), claims: claims.decode(reader) }
-    case COMMIT:
-    case COMMIT_IF_NO_GROWTH:
-      return { _tag: "Commit", batches: batches.decode(reader), isFull: kind === COMMIT_IF_NO_GROWTH }
-    case FOREIGN:
-    case FOREIGN_IF_NO_GROWTH:
-      return {
-        _tag: "Commit",
-        batches: batches.decode(reader).map((batch) => ({ ...batch, foreign: foreign.decode(reader) })),
-        isFull: kind === FOREIGN_IF_NO_GROWTH
-      }
-    default:
-      return reader.fail(`unknown kind of command: ${kind}`)
-  }
-}
-
-export const command: Codec<Command> = trusted({ format: "actor-store-command/1", encode, decode })
-
-const verdicts: ReadonlyArray<Verdict> = ["Committed", "Fenced", "Full"]
 
 export const result: Codec<Result> = trusted({
   format: "actor-store-result/1",
-  ...list<Verdict>({
-    encode: (verdict, writer) => writer.u8(verdicts.indexOf(verdict)),
-    decode: (reader) => verdicts[reader.u8()] ?? reader.fail("an unknown verdict")
-  })
+  ...list(oneOf<Verdict>("verdict", ["Committed", "Fenced", "Full"]))
 })

@@ -4,6 +4,7 @@
  */
 import { type Draft, PersistentMap } from "../../../../core/PersistentMap.js"
 import { type Codec, combine, persistentMap, Writer } from "../../../../network/Codec.js"
+import { blob } from "../../../../network/codec/combinators.js"
 import { trusted } from "../../../../network/codec/conformance/conformance.js"
 import { mapCodec } from "../../../../network/codec/pages/mapCodec.js"
 import { MapPacker } from "../../../../network/codec/pages/mapPacker.js"
@@ -63,11 +64,6 @@ class Drafts extends Maps<Changing<Uint8Array>, Changing<string>> implements Row
     if (values.size > size) addKey(index, section, key)
     else if (values.size < size) removeKey(index, section, key)
   }
-}
-
-const blob: Codec<Uint8Array> = {
-  encode: (value, writer) => writer.blob(value),
-  decode: (reader) => reader.blob()
 }
 
 const values = mapCodec(blob)
