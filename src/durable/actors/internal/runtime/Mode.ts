@@ -10,9 +10,9 @@ import * as Effect from "effect/Effect"
 import { constUndefined, identity } from "effect/Function"
 import { createHash } from "node:crypto"
 import { withDigest } from "../../../../fibers/digests.js"
-import * as Microtask from "../../../../fibers/Microtask.js"
 import { throwUncaught } from "../../../../fibers/programEnd.js"
 import * as Durations from "../../../../time/Durations.js"
+import * as EventLoop from "../../../../time/EventLoop.js"
 
 /** Returns its argument, or undefined in a mode that goes without it. */
 type Optional = <A>(value: A) => A | undefined
@@ -65,11 +65,6 @@ export interface Mode {
   readonly crash: (error: Error) => void
 }
 
-/** Continues in a later turn of the event loop. */
-export const nextTurn: Effect.Effect<void> = Microtask.callback((resume) =>
-  void setImmediate(() => resume(Effect.void))
-)
-
 export const production: Mode = {
   patience: identity,
   unseenWork: identity,
@@ -110,7 +105,7 @@ export const onTestClock: Mode = {
   interval: (_, needed = Infinity) => needed,
   pause: (millis, change) =>
     change === undefined
-      ? nextTurn
+      ? EventLoop.turn
       : Effect.raceFirst(Effect.interruptible(Durations.sleep(millis)), Effect.interruptible(change())),
   services: hashingAtOnce,
   crash: constUndefined

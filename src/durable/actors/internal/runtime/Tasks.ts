@@ -8,10 +8,11 @@ import { safe, safeLines } from "../../../../core/internal/safeText.js"
 import * as AsyncContext from "../../../../fibers/AsyncContext.js"
 import * as ObservedLog from "../../../../fibers/ObservedLog.js"
 import * as Durations from "../../../../time/Durations.js"
+import * as EventLoop from "../../../../time/EventLoop.js"
 import * as Standstill from "../../../../time/Standstill.js"
 import { textOf } from "../errors.js"
 import { unescaped } from "../rows/rowKeys.js"
-import { type Mode, nextTurn } from "./Mode.js"
+import type { Mode } from "./Mode.js"
 
 /** A warning is repeated after this time at the earliest. */
 const quietMillis = 10_000
@@ -76,7 +77,7 @@ export class Tasks {
   }
 
   /** Continues in a later turn of the event loop. */
-  readonly nextTurn = nextTurn
+  readonly nextTurn = EventLoop.turn
 
   /** Runs code of the runtime. After a defect the memory of `owner` cannot be trusted, so it is aborted. */
   guard(f: () => void, owner?: { readonly abort?: () => void }): void {
