@@ -37,7 +37,7 @@ import { Timelines } from "./hosts/Timelines.js"
 import { Journal } from "./journal/Journal.js"
 import { type Figures, reporter } from "./metrics.js"
 import { Controls } from "./partition/Controls.js"
-import type { Environment } from "./partition/Environment.js"
+import { type Environment, zeroCounters } from "./partition/Environment.js"
 import { callIdOf } from "./partition/Epoch.js"
 import { addressOf } from "./rows/rowKeys.js"
 import { Capacity } from "./runtime/Capacity.js"
@@ -475,20 +475,6 @@ const placementOf = (parts: Parts, references: References): Parameters<Tenant["a
     refresh: () => parts.isStarted && driver.refresh()
   }
 }
-
-const zeroCounters = (): Environment["counters"] => ({
-  steps: 0,
-  crashes: 0,
-  deadLetters: 0,
-  reminders: 0,
-  wakes: 0,
-  overloads: 0,
-  jobFailures: 0,
-  jobsGivenUp: 0,
-  failedCalls: 0,
-  committedTransactions: 0,
-  abortedTransactions: 0
-})
 
 /** `servicesOf` returns what the types bring along. Handlers and jobs get it beside the node. */
 export const make = (

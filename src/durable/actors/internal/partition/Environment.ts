@@ -1,16 +1,10 @@
 /** What the parts of a node share. */
 import type * as Effect from "effect/Effect"
-import type { Tenant } from "../../../../virtual/internal/start.js"
 import type { Driver } from "../hosts/Driver.js"
-import type { Membership } from "../hosts/Membership.js"
-import type { Timelines } from "../hosts/Timelines.js"
+import type { Dependencies } from "../hosts/StoreLink.js"
 import type { JournalService } from "../journal/Journal.js"
 import type { Interval } from "../rows/sortKeys.js"
-import type { Capacity } from "../runtime/Capacity.js"
-import type { Reads } from "../runtime/Reads.js"
 import type { Scheduler } from "../runtime/Scheduler.js"
-import type { Shutdown } from "../runtime/Shutdown.js"
-import type { Tasks } from "../runtime/Tasks.js"
 import type { Ticker } from "../runtime/Ticker.js"
 import type { TimeOfDay } from "../runtime/TimeOfDay.js"
 import type { Waits } from "../runtime/Waits.js"
@@ -20,24 +14,22 @@ import type { Formats } from "../schemas/Formats.js"
 import type { Initials } from "../schemas/Initials.js"
 import type { Releases } from "../schemas/Releases.js"
 import type { UnknownMessages } from "../schemas/UnknownMessages.js"
-import type { Settings } from "../settings.js"
-import type { ActorStoreService } from "../stores/types.js"
 import type { Code } from "../types.js"
 import type { ControlsService } from "./Controls.js"
 
-export interface Counters {
-  steps: number
-  crashes: number
-  deadLetters: number
-  reminders: number
-  wakes: number
-  overloads: number
-  jobFailures: number
-  jobsGivenUp: number
-  failedCalls: number
-  committedTransactions: number
-  abortedTransactions: number
-}
+export const zeroCounters = () => ({
+  steps: 0,
+  crashes: 0,
+  deadLetters: 0,
+  reminders: 0,
+  wakes: 0,
+  overloads: 0,
+  jobFailures: 0,
+  jobsGivenUp: 0,
+  failedCalls: 0,
+  committedTransactions: 0,
+  abortedTransactions: 0
+})
 
 export interface Listed {
   readonly type: ActorType
@@ -58,30 +50,20 @@ export interface PoolOptions {
   readonly className: string
 }
 
-export interface Environment {
-  readonly settings: Settings
-  readonly store: ActorStoreService
-  readonly capacity: Capacity
-  readonly tasks: Tasks
-  readonly shutdown: Shutdown
+export interface Environment extends Dependencies {
   readonly scheduler: Scheduler
   readonly ticker: Ticker
   readonly time: TimeOfDay
   readonly waits: Waits
-  readonly reads: Reads
   readonly formats: Formats
   readonly carriers: Carriers
   readonly initials: Initials
   readonly releases: Releases
   readonly unknown: UnknownMessages
-  readonly membership: Membership
-  readonly timelines: Timelines
-  /** The virtual actors, if the node lists any. */
-  readonly tenant: Tenant | undefined
   readonly driver: Driver
   /** The types of this node by name. Only a host has their code. */
   readonly types: ReadonlyMap<string, Listed>
-  readonly counters: Counters
+  readonly counters: ReturnType<typeof zeroCounters>
   readonly journal: JournalService | undefined
   readonly controls: ControlsService | undefined
   /** Tells a check the key at which a range has reached its limit, what it has left out, and the writes of its step. */
