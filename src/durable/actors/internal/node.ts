@@ -4,7 +4,6 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { AnyFiber, References } from "../../../actor/internal/fiber.js"
@@ -489,18 +488,11 @@ export const make = (
     const clock = yield* settlingClock
     // handlers get the node as a service, and it needs their context first
     const node: Node = nodeOf(() => parts)
-    let journal: Environment["journal"]
-    let controls: Environment["controls"]
-    let mode = Durations.isTestClock(clock) ? onTestClock : production
-    const references = yield* Effect.updateContext(
-      Effect.context<never>(),
-      (context: Context.Context<never>) => {
-        journal = Option.getOrUndefined(Context.getOption(context, Journal))
-        controls = Option.getOrUndefined(Context.getOption(context, Controls))
-        if (controls !== undefined) mode = inReplay
-        return Context.merge(context, Context.add(servicesOf(node, mode), DurableActors, node))
-      }
-    )
+    const context = yield* Effect.context<never>()
+    const journal = Context.getOrUndefined(context, Journal)
+    const controls = Context.getOrUndefined(context, Controls)
+    const mode = controls !== undefined ? inReplay : Durations.isTestClock(clock) ? onTestClock : production
+    const references = Context.merge(context, Context.add(servicesOf(node, mode), DurableActors, node))
     const services = mode.services(Requests.strip(references))
     const tasks = new Tasks(services, clock, mode, types.size === 0 && tenant ? "virtual actors" : undefined)
     // the time of day keeps two starts apart also if the program fixes the seed of Random
