@@ -3,12 +3,8 @@ import * as Effect from "effect/Effect"
 import { clusterKeyOf, clusterKeyPrefix, ofOtherCluster } from "../../../../cluster/internal/clusterName.js"
 import { InvalidSettings } from "../../../../cluster/internal/settings/settings.js"
 import { isUnused } from "../../../../protocols/durable-actors/Imports.js"
-import type { View } from "../../../../protocols/durable-actors/Rows.js"
-import { note } from "../stores/lineage.js"
+import { keysIn, note } from "../stores/lineage.js"
 import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
-
-const keysIn = ({ members }: View<unknown>) =>
-  members.map(([key]) => key).filter((key) => key.startsWith(clusterKeyPrefix))
 
 export const recordCluster = (
   store: ActorStoreService,
@@ -17,15 +13,16 @@ export const recordCluster = (
   Effect.gen(function*() {
     const own = clusterKeyOf(cluster)
     const view = yield* store.coordinate([], [])
-    if (keysIn(view).includes(own)) return
-    const keys = keysIn(keysIn(view).length > 0 ? view : yield* store.coordinate([note(own, 1)], []))
+    const known = keysIn(view, clusterKeyPrefix)
+    if (known.includes(own)) return
+    const keys = known.length > 0 ? known : keysIn(yield* store.coordinate([note(own, 1)], []), clusterKeyPrefix)
     const other = keys.find((key) => key !== own)
     if (other === undefined) {
       if (isUnused(view.partitions)) yield* Effect.logInfo("synod: the store is new and empty")
       return
     }
     // two first nodes have started at once
-    if (keys.includes(own)) yield* store.coordinate([{ table: "members", key: own, value: undefined }], [])
+    if (keys.includes(own)) yield* store.coordinate([note(own, undefined)], [])
     const problem = ofOtherCluster(decodeURIComponent(other.split("/")[1]!))
     return yield* new InvalidSettings({ problems: [problem] })
   })

@@ -17,7 +17,7 @@ import * as Durations from "../../../../time/Durations.js"
 import { hostsIn } from "../hosts/notes.js"
 import { markRow } from "../rows/records.js"
 import { hashed, pausedStore, pauseKey } from "../rows/rowKeys.js"
-import { identityIn, markCopied, note } from "../stores/lineage.js"
+import { identityIn, keysIn, markCopied, note } from "../stores/lineage.js"
 import { replicasOf } from "../stores/replicas.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
 import { copiedFrom, signsOf } from "./folderSigns.js"
@@ -30,9 +30,6 @@ const doubtOf = (member: string): string => `${prefixOf(member)}doubt`
 /** A member in doubt looks this often, and at most this many times, because no other member may host actors. */
 const lookMillis = 250
 const maxLooks = 120
-
-const keysIn = ({ members }: View<Uint8Array>, start: string): ReadonlyArray<string> =>
-  members.map(([key]) => key).filter((key) => key.startsWith(start))
 
 const beatsIn = (view: View<Uint8Array>) => hostsIn(view).map(({ beat, id }) => `${id}/${beat}`)
 
@@ -49,8 +46,7 @@ export const guardCopy = ({ hasNoFolder, id, isRestoring, store: place }: Plan, 
   const accept = (view: View<Uint8Array>, start: string) => {
     const former = keysIn(view, start)
     if (former.length === 1 && former[0] === key) return Effect.void
-    const removals = former.filter((one) => one !== key)
-      .map((one) => ({ table: "members", key: one, value: undefined }) as const)
+    const removals = former.filter((one) => one !== key).map((one) => note(one, undefined))
     return Effect.asVoid(store.coordinate([...removals, note(key, 1)], []))
   }
 

@@ -39,7 +39,7 @@ export class Losses {
     // each loss writes another value, from which the others learn that the time begins again
     if (lost[0] !== undefined) return [note(key, lost[0].epoch * routes.length + lost[0].partition)]
     const isOver = this.seen !== undefined && this.tasks.now() - this.seen.at >= lifetimeMillis
-    return isOver ? [{ table: "members", key, value: undefined }] : []
+    return isOver ? [note(key, undefined)] : []
   }
 
   observe(notes: Notes): void {

@@ -103,7 +103,7 @@ export class Membership {
   /** Returns what a host adds to a round. */
   writes({ owned }: State<V>): ReadonlyArray<Write<V>> {
     const stale = [...this.notes.keys()].filter(this.observer.isStale)
-    const writes = stale.map((key): Write<V> => ({ table: "members", key, value: undefined }))
+    const writes = stale.map((key) => note(key, undefined))
     if (this.dueFormat !== undefined) writes.push(note(formatKey, this.dueFormat))
     const latest = owned.reduce((most, one) => Math.max(most, one === undefined ? 0 : soonForgotten(one)), 0)
     if (latest > this.stamp()) writes.push(note("#caughtUp", 2 * (latest + 1) - this.time.now()))

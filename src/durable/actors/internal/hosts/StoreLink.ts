@@ -172,7 +172,7 @@ export class StoreLink {
     const all = new Map<string, Write<V>>()
     for (const write of [...writes, ...added]) all.set(write.key, write)
     const lease = this.env.tenant?.beginRound()
-    for (const key of lease?.deleted ?? []) all.set(key, { table: "members", key, value: undefined })
+    for (const key of lease?.deleted ?? []) all.set(key, note(key, undefined))
     if (lease?.written !== undefined) all.set(lease.written, note(lease.written, 1))
     const since = this.roundBeganAt
     this.roundBeganAt = tasks.now()

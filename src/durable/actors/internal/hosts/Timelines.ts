@@ -192,9 +192,7 @@ export class Timelines {
     if (rules.problem !== problem) this.tasks.run(rules.logChange(this.tasks.subject, problem))
     if (server !== undefined && hasWritten) rules.onWrite(server)
     if (server === undefined || notes.length === 0) return Effect.void
-    const writes = notes.map(([key, value]): Write<Uint8Array> =>
-      value === undefined ? { table: "members", key, value } : note(key, value)
-    )
+    const writes = notes.map(([key, value]) => note(key, value))
     return Effect.ignore(Effect.map(bare.coordinate(writes, []), () => rules.onWrite(server, notes)))
   }
 

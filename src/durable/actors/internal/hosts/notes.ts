@@ -93,6 +93,6 @@ export const corrections = (found: Notes, own: Notes, others: ReadonlyArray<Host
   )
   return [
     ...[...own].filter(([key, value]) => found.get(key) !== value).map(([key, value]) => note(key, value)),
-    ...stale.map((key): Write<V> => ({ table: "members", key, value: undefined }))
+    ...stale.map((key) => note(key, undefined))
   ]
 }

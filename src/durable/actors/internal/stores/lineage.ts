@@ -27,10 +27,11 @@ export const noteIn = ({ members }: Pick<View<Uint8Array>, "members">, key: stri
 
 export const identityIn = (view: View<Uint8Array>): number => noteIn(view, identityKey)
 
-export const note = (key: string, value: number): Write<Uint8Array> => ({
+/** Returns the write that sets a note, or that deletes a row of `members` if `value` is undefined. */
+export const note = (key: string, value: number | undefined): Write<Uint8Array> => ({
   table: "members",
   key,
-  value: stored.encode({ _tag: "Counter", value })
+  value: value === undefined ? undefined : stored.encode({ _tag: "Counter", value })
 })
 
 /**
@@ -44,15 +45,15 @@ export const successorOf = (previous: number): Effect.Effect<number> =>
       (yield* Random.nextIntBetween(0, 1_000, { halfOpen: true }))
   })
 
-const copyKeysIn = ({ members }: Pick<View<unknown>, "members">): ReadonlyArray<string> =>
-  members.map(([key]) => key).filter((key) => key.startsWith(copiedPrefix))
+export const keysIn = ({ members }: Pick<View<unknown>, "members">, prefix: string): ReadonlyArray<string> =>
+  members.map(([key]) => key).filter((key) => key.startsWith(prefix))
 
 export const copiedAt = (view: Pick<View<unknown>, "members">): number =>
-  Math.max(0, ...copyKeysIn(view).map((key) => Number(key.slice(copiedPrefix.length))))
+  Math.max(0, ...keysIn(view, copiedPrefix).map((key) => Number(key.slice(copiedPrefix.length))))
 
 /** Returns the writes which record that the store has just been restored, recovered or copied. */
 export const markCopied = (view: Pick<View<unknown>, "members">): Effect.Effect<ReadonlyArray<Write<Uint8Array>>> =>
   Effect.map(successorOf(copiedAt(view)), (time) => [
-    ...copyKeysIn(view).map((key) => ({ table: "members", key, value: undefined }) as const),
+    ...keysIn(view, copiedPrefix).map((key) => note(key, undefined)),
     note(copiedPrefix + time, 1)
   ])

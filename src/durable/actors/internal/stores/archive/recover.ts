@@ -8,7 +8,8 @@
 import * as Effect from "effect/Effect"
 import { ActorArchiveError } from "../../../../../cluster/internal/backup/error.js"
 import { isIncomplete, moved, obstacleOf, rolledBack } from "../../../../../protocols/durable-actors/Imports.js"
-import { isNote, type Write } from "../../../../../protocols/durable-actors/Rows.js"
+import { isNote } from "../../../../../protocols/durable-actors/Rows.js"
+import { note } from "../lineage.js"
 import type { ActorStoreService } from "../types.js"
 import { claim, type Failure, idle, incomplete, inUse, viewOf } from "./access.js"
 import { unseal } from "./seal.js"
@@ -29,9 +30,7 @@ export const recover = (store: ActorStoreService): Effect.Effect<void, Failure> 
     }
     const view = yield* viewOf(store)
     // the new hosts would otherwise wait for those that ran at the recovered moment
-    const formerHosts = view.members.flatMap(([key]): Array<Write<Uint8Array>> =>
-      isNote(key) ? [] : [{ table: "members", key, value: undefined }]
-    )
+    const formerHosts = view.members.flatMap(([key]) => isNote(key) ? [] : [note(key, undefined)])
     yield* claim(store, before, rolledBack, undefined, formerHosts)
     if (!(yield* unseal(store))) return yield* inUse
   })
