@@ -49,8 +49,14 @@ export const incomplete = new ActorArchiveError({
 export const viewOf = (store: ActorStoreService): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
   persistently(store.coordinate([], []))
 
-export const areEqual = (a: ReadonlyArray<Ownership>, b: ReadonlyArray<Ownership>): boolean =>
+const areEqual = (a: ReadonlyArray<Ownership>, b: ReadonlyArray<Ownership>): boolean =>
   a.every(({ epoch, owner }, partition) => epoch === b[partition]?.epoch && owner === b[partition].owner)
+
+export const expectOwners = (
+  store: ActorStoreService,
+  owners: ReadonlyArray<Ownership>
+): Effect.Effect<void, Failure> =>
+  Effect.flatMap(viewOf(store), ({ partitions }) => areEqual(owners, partitions) ? Effect.void : inUse)
 
 /**
  * Returns the owners, unless a host runs. It changes nothing, so that a mistaken export does not disturb the hosts. The

@@ -13,7 +13,7 @@ import type { Ownership, View } from "../../../../../protocols/durable-actors/Ro
 import { BackupFailed } from "../../../../../services/internal/backup.js"
 import type { ActorStoreService, SnapshotLevel } from "../types.js"
 import type { Failure, Source } from "./access.js"
-import { areEqual, claim, idle, incomplete, inUse, pagesOf, persistently, viewOf } from "./access.js"
+import { claim, expectOwners, idle, incomplete, inUse, pagesOf, persistently, viewOf } from "./access.js"
 import { clusterKey, isArchivedNote, isTripwire, omittedKey, outlivedKey } from "./notes.js"
 import { seal } from "./seal.js"
 
@@ -66,9 +66,6 @@ const expectData = (source: Source, owners: ReadonlyArray<Ownership>): Effect.Ef
     const detail = "no node has used this store, so it has nothing to export; check its folder, database and schema"
     return yield* new ActorArchiveError({ reason: "Unused", detail })
   })
-
-const expectOwners = (store: ActorStoreService, owners: ReadonlyArray<Ownership>): Effect.Effect<void, Failure> =>
-  Effect.flatMap(viewOf(store), ({ partitions }) => areEqual(owners, partitions) ? Effect.void : inUse)
 
 const archiveOf = (
   source: Source,

@@ -17,7 +17,7 @@ import { markRow } from "../../rows/records.js"
 import { pausedStore, pauseKey } from "../../rows/rowKeys.js"
 import { eventOffsetKey, identityIn, identityKey, markCopied, note, numberOf, successorOf } from "../lineage.js"
 import type { ActorStoreService } from "../types.js"
-import { areEqual, claim, type Failure, idle, inUse, pagesOf, persistently, type Rows, viewOf } from "./access.js"
+import { claim, expectOwners, type Failure, idle, inUse, pagesOf, persistently, type Rows, viewOf } from "./access.js"
 import { isArchivedNote, isTripwire, outlivedKey } from "./notes.js"
 
 /** A batch ends after this many bytes, so that a slow store commits it in time. */
@@ -129,14 +129,12 @@ const targetOf = (store: ActorStoreService, owners: ReadonlyArray<Ownership>, id
   let sequence = 0
   const noRoom = (detail: string) =>
     new ActorArchiveError({ reason: "NoRoom", detail: `${detail}; raise its limit, and run the import again` })
-  const expectOwners = ({ partitions }: { readonly partitions: ReadonlyArray<Ownership> }) =>
-    areEqual(owners, partitions) ? Effect.void : inUse
 
   const commit = ({ partition, table }: Rows, writes: ReadonlyArray<Write<Uint8Array>>) =>
     Effect.gen(function*() {
       if (table === "schemas") {
         // no epoch protects a shared row
-        yield* Effect.flatMap(viewOf(store), expectOwners)
+        yield* expectOwners(store, owners)
         return yield* Effect.asVoid(persistently(store.coordinate(writes, [])))
       }
       const batch = { partition, epoch: owners[partition]?.epoch ?? 0, sequence: ++sequence, writes }
@@ -167,10 +165,7 @@ const targetOf = (store: ActorStoreService, owners: ReadonlyArray<Ownership>, id
     })
 
   const finish: Target["finish"] = (notes) =>
-    Effect.gen(function*() {
-      yield* Effect.flatMap(viewOf(store), expectOwners)
-      yield* claim(store, owners, "", undefined, notes)
-    })
+    Effect.andThen(expectOwners(store, owners), () => claim(store, owners, "", undefined, notes))
 
   return { write, finish }
 }
