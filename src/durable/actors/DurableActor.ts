@@ -188,6 +188,10 @@ export const ref = <M, S, Event>(
 
 const isDataFirst = (args: IArguments): boolean => args[0] instanceof RefImpl
 
+const callAs = (mode: "ask" | "execute" | "tell") => (ref: Ref<never>, message: Tagged, options?: calls.CallOptions) =>
+  // the outcome has been decoded with the Schemas of this message, and a tell has only the errors that it declares
+  calls.call(RefImpl.targetOf(ref), message, mode, options) as Effect.Effect<never>
+
 /**
  * Sends a request, and returns its answer when the step is durable. The node repeats the request through failovers until
  * the deadline, and the actor executes it once.
@@ -223,12 +227,7 @@ export const ask: {
     request: Q,
     options?: calls.CallOptions
   ): Effect.Effect<Success<Q>, Failure<Q> | Refused | StepFailed | OutcomeUnknown>
-} = dual(
-  isDataFirst,
-  (ref: Ref<never>, request: Tagged, options?: calls.CallOptions) =>
-    // the outcome has been decoded with the Schemas of this request
-    calls.call(RefImpl.targetOf(ref), request, "ask", options) as Effect.Effect<never>
-)
+} = dual(isDataFirst, callAs("ask"))
 
 /**
  * Sends a message, and waits until it is durable: the actor has handled it, or it has become a dead letter. Retries and
@@ -247,11 +246,7 @@ export const tell: {
     message: M,
     options?: calls.CallOptions
   ): Effect.Effect<void, Refused | OutcomeUnknown>
-} = dual(
-  isDataFirst,
-  (ref: Ref<never>, message: Tagged, options?: calls.CallOptions) =>
-    calls.call(RefImpl.targetOf(ref), message, "tell", options) as Effect.Effect<never> // it has no other errors
-)
+} = dual(isDataFirst, callAs("tell"))
 
 /**
  * Sends a message, and succeeds only if its step is durable. Unlike `tell`, it reports a crash as `StepFailed`. The message
@@ -270,11 +265,7 @@ export const execute: {
     message: M,
     options?: calls.CallOptions
   ): Effect.Effect<void, Failure<M> | Refused | StepFailed | OutcomeUnknown>
-} = dual(
-  isDataFirst,
-  (ref: Ref<never>, message: Tagged, options?: calls.CallOptions) =>
-    calls.call(RefImpl.targetOf(ref), message, "execute", options) as Effect.Effect<never> // as for `ask`
-)
+} = dual(isDataFirst, callAs("execute"))
 
 /**
  * Returns a part of a transaction: a message or a request for one actor. It sends nothing.
