@@ -39,14 +39,6 @@ export const layoutsOf = <A>(
 export const layoutOf = <A, I>(schema: Schema.Codec<A, I>, number = 1): Layout<A> =>
   layoutsOf({ [number]: lazy(schema) }, () => number)
 
-export const twoLayouts = <A, I, B, J>(
-  first: Schema.Codec<A, I>,
-  second: Schema.Codec<B, J>,
-  isSecond: (value: A | B) => boolean
-): Layout<A | B> =>
-  // each codec gets only the values that `isSecond` assigns to it
-  layoutsOf<A | B>({ 1: lazy(first) as never, 2: lazy(second) as never }, (value) => isSecond(value) ? 2 : 1)
-
 export type WithJson<A> = A & { readonly json?: string | undefined }
 
 /** Layout 3 puts JSON for SQL before another layout: its length in four bytes, big-endian, and its UTF-8. */

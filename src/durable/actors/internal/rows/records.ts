@@ -4,18 +4,7 @@
  */
 import * as Schema from "effect/Schema"
 import type { Stored } from "../../../../protocols/durable-actors/Types.js"
-import {
-  actor,
-  type Layout,
-  layoutOf,
-  layoutsOf,
-  lazy,
-  Trace,
-  twoLayouts,
-  Value,
-  type WithJson,
-  withJson
-} from "./layouts.js"
+import { actor, type Layout, layoutOf, layoutsOf, lazy, Trace, Value, type WithJson, withJson } from "./layouts.js"
 
 export * from "./callRecords.js"
 export * from "./keyRecords.js"
@@ -63,10 +52,9 @@ export type ActorRow = WithJson<typeof ActorRow.Type>
 const isLaterRow = (row: ActorRow): boolean =>
   row.kept !== undefined || row.collections !== undefined || row.entries !== undefined ||
   row.eventOffsets !== undefined || row.mark !== undefined
-export const actorRow = withJson<typeof ActorRow.Type>(twoLayouts(
-  Struct(actorFields),
-  ActorRow,
-  isLaterRow
+export const actorRow = withJson(layoutsOf<typeof ActorRow.Type>(
+  { 1: lazy(Struct(actorFields)), 2: lazy(ActorRow) },
+  (row) => isLaterRow(row) ? 2 : 1
 ))
 
 /** True if a row says nothing that its absence would not say. */
@@ -171,7 +159,10 @@ export const reminderRow = layoutsOf<ReminderRow>(
 const job = { ...actor, key: Text, job: Value }
 const JobRow = Struct({ ...job, trace: optional(Trace) })
 export type JobRow = typeof JobRow.Type
-export const jobRow: Layout<JobRow> = twoLayouts(Struct(job), JobRow, hasAny("trace"))
+export const jobRow = layoutsOf<JobRow>(
+  { 1: lazy(Struct(job)), 2: lazy(JobRow) },
+  ({ trace }) => trace === undefined ? 1 : 2
+)
 
 const deadLetter = { ...actor, message: Value, isJob: Flag, origin: Text, cause: Text }
 
@@ -181,7 +172,10 @@ const deadLetter = { ...actor, message: Value, isJob: Flag, origin: Text, cause:
  */
 const DeadLetterRow = Struct({ ...deadLetter, count: optional(Num) })
 export type DeadLetterRow = typeof DeadLetterRow.Type
-export const deadLetterRow: Layout<DeadLetterRow> = twoLayouts(Struct(deadLetter), DeadLetterRow, hasAny("count"))
+export const deadLetterRow = layoutsOf<DeadLetterRow>(
+  { 1: lazy(Struct(deadLetter)), 2: lazy(DeadLetterRow) },
+  ({ count }) => count === undefined ? 1 : 2
+)
 
 /** A row `~order/hash` of `counters`: the place of a dead letter among the messages of its sender. Both actors are given by their keys. */
 const OrderNote = Struct({
