@@ -90,9 +90,6 @@ export const stateIn = (value: Uint8Array): ReadonlyArray<Owned> =>
     return state && { id, state }
   })
 
-const statesOf = (store: ActorStoreService, type: string, sample?: number) =>
-  expand(rowsOf(store, "actors", part(type), sample), ([, , value]) => stateIn(value))
-
 /** The number of rows that one actor adds to a sample. */
 const sampledRows = 32
 
@@ -103,10 +100,11 @@ export const contentsOf = (
   tag: string,
   sample?: number
 ): Stream.Stream<Owned, ActorStoreError> => {
-  if (tag === "") return statesOf(store, type, sample)
+  const actors = rowsOf(store, "actors", part(type), sample)
+  if (tag === "") return expand(actors, ([, , value]) => stateIn(value))
   const limit = sample === undefined ? 256 : sampledRows
   const owners = expand(
-    rowsOf(store, "actors", part(type), sample),
+    actors,
     ([partition, , value]) =>
       readable(() => {
         const { collections, id } = records.actorRow.decode(value)
