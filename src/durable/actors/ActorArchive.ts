@@ -30,7 +30,6 @@ import { bytesOfBackup, recordIfComplete } from "./internal/stores/archive/backu
 import { exportOf } from "./internal/stores/archive/export.js"
 import { importInto } from "./internal/stores/archive/import.js"
 import * as Seals from "./internal/stores/archive/seal.js"
-import { assertKnown } from "./internal/stores/options.js"
 import { ActorStore, type ActorStoreError } from "./internal/stores/types.js"
 
 /** @since 0.3.0 */
@@ -141,15 +140,6 @@ export const exportFile = (path: string): Effect.Effect<void, ActorArchiveError 
   Files.write(path, exportStream)
 
 /**
- * @since 0.4.0
- * @category models
- */
-export interface ImportOptions {
-  /** @deprecated It has no effect, because each import pauses the store. */
-  readonly paused?: boolean | undefined
-}
-
-/**
  * Fills an empty store that has the same number of partitions as the source. If an import fails after its first write,
  * no node can host actors of the store until another import has succeeded. That one deletes what the first has written.
  * The store gets a new identity, so it refuses the running nodes of its source. It begins paused: it serves calls, and runs
@@ -166,18 +156,10 @@ export interface ImportOptions {
  * @since 0.3.0
  * @category import
  */
-export const importStream: {
-  <E, R>(
-    archive: Stream.Stream<Uint8Array, E, R>,
-    options: ImportOptions
-  ): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R>
-  <E, R>(
-    archive: Stream.Stream<Uint8Array, E, R>
-  ): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R>
-} = <E, R>(archive: Stream.Stream<Uint8Array, E, R>, options: ImportOptions = {}) => {
-  assertKnown("import", options, ["paused"])
-  return Effect.flatMap(ActorStore, (store) => importInto(store, archive))
-}
+export const importStream = <E, R>(
+  archive: Stream.Stream<Uint8Array, E, R>
+): Effect.Effect<void, ActorArchiveError | ActorStoreError | E, ActorStore | R> =>
+  Effect.flatMap(ActorStore, (store) => importInto(store, archive))
 
 /**
  * `importStream` with the bytes of a file, which may be compressed by gzip.
@@ -192,13 +174,10 @@ export const importStream: {
  * @since 0.3.0
  * @category import
  */
-export const importFile: {
-  (path: string, options: ImportOptions): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore>
-  (path: string): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore>
-} = (path: string, options: ImportOptions = {}) => {
+export const importFile = (path: string): Effect.Effect<void, ActorArchiveError | ActorStoreError, ActorStore> => {
   const open = Effect.flatMap(
     Effect.promise(() => import("../../cluster/internal/backup/open.js")),
     ({ openBackup }) => openBackup(resolve(path), "application", "once")
   )
-  return importStream(Stream.unwrap(open), options)
+  return importStream(Stream.unwrap(open))
 }

@@ -199,7 +199,7 @@ describe("a cron task", () => {
       const archive = yield* node.run(all(ActorArchive.backupStream()))
       const store = Layer.tap(
         ActorStore.layerMemoryWith({ partitions: 2 }),
-        (context) => Effect.provide(ActorArchive.importStream(Stream.fromIterable(archive), { paused: true }), context)
+        (context) => Effect.provide(ActorArchive.importStream(Stream.fromIterable(archive)), context)
       )
       yield* node.restart({ layer: Layer.provideMerge(DurableActors.layer([Report]), store) })
       yield* until(41)

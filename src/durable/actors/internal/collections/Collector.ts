@@ -10,7 +10,7 @@ import { type Epoch, removal, type Row } from "../partition/Epoch.js"
 import { type CollectionHead, garbageRow, reminderNameRow } from "../rows/records.js"
 import { generationPrefix, reminderNames } from "../rows/rowKeys.js"
 import { beyondAll } from "../rows/sortKeys.js"
-import { addCount } from "../step/counts.js"
+import { addCount } from "../runtime/counts.js"
 import { readable } from "../stores/listings.js"
 import type { ActorStoreError } from "../stores/types.js"
 

@@ -44,10 +44,7 @@ export class Conversions implements Feature {
   heartbeat({ epoch, locks }: Partition): void {
     const { features: { collections, jobs, transactions }, host, turns } = this
     const { membership, releases, types } = host.env
-    const runs = this.runs.getOrInsertComputed(epoch, () => {
-      epoch.onClose.add(() => runs.forEach(({ fiber }) => fiber && interrupt(fiber)))
-      return new Map<ActorType, Run>()
-    })
+    const runs = this.runs.getOrInsertComputed(epoch, () => new Map<ActorType, Run>())
     if (runs.size === 0 && !membership.hasRequests) return
     for (const { type } of types.values()) {
       const isAllowed = epoch.status === "serving" && !releases.hasOther(type)
@@ -72,7 +69,7 @@ export class Conversions implements Feature {
     const run: Run = { request }
     runs.set(type, run)
     if (progress.isFinished) return
-    run.fiber = epoch.run(new Conversion(site, type, progress).run, (exit) => {
+    run.fiber = epoch.fork(new Conversion(site, type, progress).run, (exit) => {
       if (exit._tag === "Success" || runs.get(type) !== run || !epoch.isOpen) return
       epoch.env.reads.report(exit.cause)
       runs.delete(type) // the next heartbeat starts it again

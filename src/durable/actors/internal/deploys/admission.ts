@@ -67,7 +67,7 @@ export class Admission {
 
   /** Call it before `run`, which then finds all messages of the hosts that have gone in the store. */
   admitSenders(running: ReadonlyArray<Release>): Effect.Effect<void, Failure> {
-    return Effect.flatMap(this.env.formats.startsWithJobs(this.type.name), (starts) => {
+    return Effect.flatMap(this.env.formats.starts(this.type.name), (starts) => {
       this.starts = starts
       return this.senders.assertAbsent(this.suspects(running))
     })
@@ -85,7 +85,7 @@ export class Admission {
         this.starts.some((one) =>
           one.number === start.number && one.formats.join() === start.formats.join() && hasSameJobs(one, start)
         )
-      const rivals = (yield* formats.startsWithJobs(type.name))
+      const rivals = (yield* formats.starts(type.name))
         .filter((one) => one.number > 0 && !isKnown(one) && !senders.isOwn(one))
       const own = orderOf({ formats: [type.format], jobs: type.jobs })
       for (const rival of rivals.filter((one) => own < orderOf(one))) {
@@ -103,7 +103,7 @@ export class Admission {
     return Effect.gen({ self: this }, function*() {
       // the first host of this release has dealt with them, and this one has not waited to see whether they are silent
       if (store.isExclusive === true || senders.hasMetOwn) return []
-      const starts = (yield* formats.startsWithJobs(type.name)).filter(({ number }) => number > 0)
+      const starts = (yield* formats.starts(type.name)).filter(({ number }) => number > 0)
       const found: Array<Variant> = []
       for (const other of [...this.suspects(listed), ...starts.slice(-recentStarts).toReversed()]) {
         if ((yield* senders.conflictWith(other)).isMutual) found.push(other)
@@ -142,7 +142,7 @@ export class Admission {
       return check()
     }
     return Effect.gen({ self: this }, function*() {
-      const starts = yield* formats.startsWithJobs(type.name)
+      const starts = yield* formats.starts(type.name)
       const last = starts.at(-1)
       const isAlone = running.every((release) => isSame(type, release.get(type.name)))
       if (last?.isAlone === true && isAlone && isSame(type, last)) {

@@ -50,7 +50,7 @@ export const isSame = (type: ActorType, other: Variant | undefined): boolean =>
 /** Records that this release has outlasted the others. Their deploy has ended, or was taken back. */
 export const recordSurvival = ({ formats, store, types }: Environment): Effect.Effect<void, ActorStoreError> =>
   Effect.forEach(types.values(), ({ type }) =>
-    Effect.flatMap(formats.startsWithJobs(type.name), (starts) => {
+    Effect.flatMap(formats.starts(type.name), (starts) => {
       const last = starts.at(-1)
       return last?.isAlone === true && isSame(type, last) && last.jobs !== undefined
         ? Effect.void

@@ -6,7 +6,7 @@
  * deleted the row `#host/since-7/name` of `members`. So such a position counts only if that row is still there.
  */
 import * as Effect from "effect/Effect"
-import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { Epoch } from "../partition/Epoch.js"
 import { pageRows, Pass, type Site, type Work } from "../passes/Pass.js"
@@ -35,7 +35,6 @@ export class Sweep {
   /** `edit` makes a step write the row of its actor again. */
   constructor(private readonly site: Site, private readonly edit: (draft: Draft) => void) {
     this.epoch = site.epoch
-    this.epoch.onClose.add(() => this.fiber && interrupt(this.fiber))
     const value = this.epoch.inheritance.notes.get(sweepKey)
     if (value === undefined) return
     const { position, tripwire } = sweepRow.decode(value)
@@ -47,7 +46,7 @@ export class Sweep {
     if (epoch.status !== "serving" || this.fiber !== undefined || membership.isFresh) return
     if (this.position === afterAllKeys || tasks.now() < this.restsUntil) return
 
-    this.fiber = epoch.run(this.run(), (exit) => {
+    this.fiber = epoch.fork(this.run(), (exit) => {
       this.fiber = undefined
       if (this.position !== afterAllKeys) this.restsUntil = tasks.now() + retryMillis
       if (exit._tag === "Failure" && epoch.isOpen) reads.report(exit.cause)

@@ -7,7 +7,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Semaphore from "effect/Semaphore"
-import { interrupt } from "../../../../actor/internal/fiber.js"
 import * as Durations from "../../../../time/Durations.js"
 import { documentOf, keepsJson } from "../partition/json.js"
 import { Pass, type Site, type Work } from "../passes/Pass.js"
@@ -92,8 +91,7 @@ export class Build {
         ...readsRows && { rowsAfter: "", hasOldRows: false }
       })
     }
-    const fiber = epoch.run(this.run(), () => {})
-    if (fiber !== undefined) epoch.onClose.add(() => interrupt(fiber))
+    epoch.fork(this.run(), () => {})
   }
 
   private versionsOf(index: Index): ReadonlyArray<string> {

@@ -6,6 +6,7 @@
 import { Ring } from "../../../../actor/internal/Ring.js"
 import { tagOf } from "../../../../network/codec/tree/Schemas.js"
 import type { Environment } from "../partition/Environment.js"
+import { addCount } from "../runtime/counts.js"
 import { isTaskType } from "../schemas/taskNames.js"
 
 export interface Placed {
@@ -134,10 +135,8 @@ export class Places<A extends Placed> {
 
   private count({ line, className }: A, change: 1 | -1): void {
     const jobClass = this.classOf(className)
-    const count = (jobClass.runningByLine.get(line) ?? 0) + change
     this.running += change
     jobClass.running += change
-    if (count === 0) jobClass.runningByLine.delete(line)
-    else jobClass.runningByLine.set(line, count)
+    addCount(jobClass.runningByLine, line, change)
   }
 }

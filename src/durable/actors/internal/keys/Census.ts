@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Semaphore from "effect/Semaphore"
-import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
+import type { AnyFiber } from "../../../../actor/internal/fiber.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { Epoch } from "../partition/Epoch.js"
 import type { KeyTable } from "./KeyTable.js"
@@ -27,9 +27,7 @@ export class Census {
     private readonly epoch: Epoch,
     private readonly keys: KeyTable,
     private readonly turns: Semaphore.Semaphore
-  ) {
-    epoch.onClose.add(() => this.fiber && interrupt(this.fiber))
-  }
+  ) {}
 
   heartbeat(): void {
     const { epoch, keys: { marks }, turns } = this
@@ -40,7 +38,7 @@ export class Census {
         if (!isDone) yield* Durations.sleep(retryMillis)
       }
     })
-    this.fiber = epoch.run(run, (exit) => {
+    this.fiber = epoch.fork(run, (exit) => {
       this.fiber = undefined
       if (exit._tag === "Failure" && epoch.isOpen) epoch.env.reads.report(exit.cause)
     })

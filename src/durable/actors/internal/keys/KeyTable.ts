@@ -13,7 +13,6 @@ import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import type { Tagged } from "../../../../actor/internal/types.js"
-import * as Microtask from "../../../../fibers/Microtask.js"
 import type { CallKey } from "../activation/types.js"
 import { deadLetterOf, textOf } from "../errors.js"
 import type { Cursor, DueRows, Timeline } from "../partition/DueRows.js"
@@ -385,17 +384,13 @@ export class KeyTable {
   /** Submits writes that depend on the present value of a row. Returns whether there were any. */
   private change(key: string, writesFor: (value: Uint8Array) => ReadonlyArray<Row>): Effect.Effect<boolean> {
     const { epoch } = this
-    return Microtask.callback((resume) => {
-      const onClose = () => resume(Effect.interrupt)
-      if (!epoch.isOpen) return onClose()
-      epoch.onClose.add(onClose)
+    return epoch.wait((done) =>
       this.locks.hold({ table: "keys", name: shortNameOf(key), keys: () => [key] }, ([value], release) => {
         const writes = value === undefined ? [] : writesFor(value)
         epoch.step({ writes, onCommitted: release })
-        epoch.onClose.delete(onClose)
-        resume(Effect.succeed(writes.length > 0))
+        done(writes.length > 0)
       })
-    })
+    )
   }
 
   /** Returns what the rows of an actor's keys begin with. Rows of other actors may begin so too. */

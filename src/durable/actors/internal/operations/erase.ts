@@ -1,6 +1,5 @@
 /** A purge at the owner of its actor. The actor stays paused until the last commit, so no message meets a part of it. */
 import * as Effect from "effect/Effect"
-import * as Microtask from "../../../../fibers/Microtask.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../../time/Durations.js"
 import { TaskItem } from "../activation/TaskItem.js"
@@ -28,19 +27,14 @@ const retryMillis = 5_000
 
 /** Takes one step at the actor. Returns why it could not, or else whether the activation has ended. */
 const round = ({ events, host }: Eraser, epoch: Epoch, { id, type }: Address): Effect.Effect<string | boolean> =>
-  Microtask.callback((resume) => {
+  epoch.wait((done) => {
     const actor = host.wake(epoch, type, id)
-    const onClose = () => resume(Effect.interrupt)
-    if (!epoch.isOpen) return onClose()
-    epoch.onClose.add(onClose)
     actor?.offer(
       new TaskItem(epoch, {
         edit: (draft) => draft.part(events).erase(),
         onEnd: (problem) => {
-          epoch.onClose.delete(onClose)
-          if (problem !== undefined) return resume(Effect.succeed(problem))
-          if (actor.canSleep) host.stop(actor)
-          resume(Effect.succeed(!actor.isOpen))
+          if (problem === undefined && actor.canSleep) host.stop(actor)
+          done(problem ?? !actor.isOpen)
         }
       })
     )

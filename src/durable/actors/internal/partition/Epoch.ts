@@ -1,7 +1,7 @@
 /** One epoch of a partition at its owner: it submits steps, and tells when they are durable. */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
-import type { AnyFiber } from "../../../../actor/internal/fiber.js"
+import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
 import { Ring } from "../../../../actor/internal/Ring.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { serving } from "../../../../protocols/durable-actors/Host.js"
@@ -193,20 +193,22 @@ export class Epoch {
     else this.waiting.push([this.ticket, then])
   }
 
-  /** Submits a step, and waits until it is durable. The end of the epoch interrupts the wait. */
-  commit(step: Step): Effect.Effect<void> {
-    return Microtask.callback((resume) => {
-      const onClose = () => resume(Effect.interrupt)
+  /** Waits until `begin` calls back. If the epoch ends first, the wait ends with `ending`. */
+  wait<A, E = never>(begin: (done: (value: A) => void) => void, ending: Effect.Effect<never, E> = Effect.interrupt) {
+    return Microtask.callback<A, E>((resume) => {
+      const onClose = () => resume(ending)
       if (!this.isOpen) return onClose()
       this.onClose.add(onClose)
-      this.step({
-        ...step,
-        onCommitted: () => {
-          this.onClose.delete(onClose)
-          resume(Effect.void)
-        }
+      begin((value) => {
+        this.onClose.delete(onClose)
+        resume(Effect.succeed(value))
       })
     })
+  }
+
+  /** Submits a step, and waits until it is durable. The end of the epoch interrupts the wait. */
+  commit(step: Step): Effect.Effect<void> {
+    return this.wait<void>((onCommitted) => this.step({ ...step, onCommitted }))
   }
 
   /** Returns a short name that this partition has never used. */
@@ -266,6 +268,17 @@ export class Epoch {
   run<A, E>(effect: Effect.Effect<A, E>, onExit: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
     const { controls, tasks } = this.env
     return tasks.run(controls?.run(effect) ?? effect, (exit) => tasks.guard(() => onExit(exit), this))
+  }
+
+  /** Like `run`, and the end of the epoch interrupts the fiber. */
+  fork<A, E>(effect: Effect.Effect<A, E>, onExit: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
+    let fiber: AnyFiber | undefined = undefined
+    const onClose = (): void => void (fiber && interrupt(fiber))
+    this.onClose.add(onClose)
+    return fiber = this.run(effect, (exit) => {
+      this.onClose.delete(onClose)
+      onExit(exit)
+    })
   }
 
   isNext({ call }: Delivery): boolean {

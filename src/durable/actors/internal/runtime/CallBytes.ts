@@ -8,6 +8,7 @@
 import { safe } from "../../../../core/internal/safeText.js"
 import { unescaped } from "../rows/rowKeys.js"
 import { defaultMaxCalls, type Settings } from "../settings.js"
+import { addCount } from "./counts.js"
 
 /** The size up to which a call is small. The large ones share this much for each of `maxCalls`. */
 const smallCallBytes = 2_048
@@ -40,9 +41,7 @@ export class CallBytes {
 
   /** Adds the size of a large call, or subtracts it. */
   add(actor: string, bytes: number): void {
-    const own = (this.byActor.get(actor) ?? 0) + bytes
-    if (own === 0) this.byActor.delete(actor)
-    else this.byActor.set(actor, own)
+    addCount(this.byActor, actor, bytes)
     this.total += bytes
   }
 }

@@ -97,15 +97,7 @@ export class Formats {
   }
 
   /** Returns the releases of a type that hosts have run, in the order of their last starts. */
-  starts(type: string): Effect.Effect<ReadonlyArray<Served>, ActorStoreError> {
-    return Effect.map(
-      this.rows(`served/${part(type)}`, servedRow.decode),
-      (rows) => [...rows.values()].sort((a, b) => a.number - b.number)
-    )
-  }
-
-  /** As `starts`, with the jobs of each release. */
-  startsWithJobs(type: string): Effect.Effect<ReadonlyArray<Start>, ActorStoreError> {
+  starts(type: string): Effect.Effect<ReadonlyArray<Start>, ActorStoreError> {
     return Effect.gen({ self: this }, function*() {
       const starts = yield* this.rows(`served/${part(type)}`, servedRow.decode)
       const jobs = yield* this.rows(`served-jobs/${part(type)}`, servedJobsRow.decode)

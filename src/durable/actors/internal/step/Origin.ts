@@ -182,11 +182,6 @@ export class Origin {
     return this.step !== undefined
   }
 
-  /** True if its step handles a send, whose answer nobody gets. */
-  get isOfSend(): boolean {
-    return this.step?.input.source === "send"
-  }
-
   /** True while its step handles a call from inside a SQL transaction. */
   get isReadOnly(): boolean {
     return !this.isEnded && this.step?.input.call?.body.isReadOnly === true

@@ -11,8 +11,8 @@ import type { Environment } from "../partition/Environment.js"
 import type { Epoch, Send } from "../partition/Epoch.js"
 import * as records from "../rows/records.js"
 import { addressOf, part, unescaped } from "../rows/rowKeys.js"
+import { addCount } from "../runtime/counts.js"
 import { nameOf, type Wait } from "../runtime/Waits.js"
-import { addCount } from "./counts.js"
 
 /** A send or a job. The first character of an account is its kind. */
 export interface Charge {

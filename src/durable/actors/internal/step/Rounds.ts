@@ -9,7 +9,7 @@ import { errorsOf } from "../../../../fibers/Causes.js"
 import { betweenTries, firstRound, isBetweenTries, isEnteringRetry, iterationOf } from "../../../../fibers/Loops.js"
 import { replaceService } from "../../../../fibers/Surroundings.js"
 
-type Iteration = ReturnType<typeof iterationOf>
+export type Iteration = ReturnType<typeof iterationOf>
 
 /** One round of a loop. A job, the body of a workflow and each activity also count as one, which has no `outer`. */
 export interface Round {
@@ -50,6 +50,8 @@ export const isRetryOf = (earlier: Round, present: Round): boolean => {
 export class Rounds {
   /** Grows with each failure in one of the fibers, but not with an interruption. */
   failures = 0
+  /** Is called before each further attempt of a retry, also of a Stream. What it throws is a defect of that fiber. */
+  onRetry: ((fiber: AnyFiber, iteration: Iteration) => void) | undefined = undefined
   private readonly ofBody: Round = { iteration: outsideOfLoops[1], outer: undefined, loop: {}, repetitions: 0 }
   private readonly byContext = new WeakMap<Context.Context<never>, Round>()
   /** The round of each fiber, and the last one that it has left. */
@@ -59,6 +61,7 @@ export class Rounds {
   private readonly firstOfRetries = new WeakSet<Iteration>()
   /** The latest endings on each fiber that no further round has followed, the last one first. */
   private readonly endings = new WeakMap<AnyFiber, ReadonlyArray<Ending>>()
+  private readonly lastFailures = new WeakMap<AnyFiber, Cause.Cause<unknown>>()
   /** Set if the last operation was a failure. */
   private failure: { readonly fiber: AnyFiber; readonly cause: Cause.Cause<unknown> } | undefined = undefined
   private lastFiber: AnyFiber | undefined = undefined
@@ -76,6 +79,7 @@ export class Rounds {
 
   onFailure(fiber: AnyFiber, cause: Cause.Cause<unknown>): void {
     this.failure = { fiber, cause }
+    this.lastFailures.set(fiber, cause)
     if (!Cause.hasInterruptsOnly(cause)) this.failures++
   }
 
@@ -98,6 +102,7 @@ export class Rounds {
     const own = this.fibers.get(fiber)
     if (own === undefined && iteration === this.ofBody.iteration) return
     const current = own?.round ?? this.ofBody
+    const isFurther = iteration.attempt > 0 && !this.seen.has(iteration)
     const round = iteration === this.ofBody.iteration
       ? this.ofBody
       : this.byContext.get(context) ??
@@ -105,10 +110,18 @@ export class Rounds {
     if (round !== this.ofBody) this.byContext.set(context, round)
     if (round === current) return
     this.fibers.set(fiber, { round, left: current })
+    if (isFurther) return this.reportRetry(fiber, iteration)
     const ended = failure?.fiber === fiber ? roundsAround(current).find(({ outer }) => outer === round) : undefined
     if (ended === undefined) return
     const earlier = this.endings.get(fiber)?.slice(0, maxEndings) ?? []
     this.endings.set(fiber, [{ cause: failure!.cause, round: ended }, ...earlier])
+  }
+
+  /** The input of a Schedule is the last error in a retry, and a success in a repeat. */
+  private reportRetry(fiber: AnyFiber, iteration: Iteration): void {
+    const errors = [...errorsOf(this.lastFailures.get(fiber) ?? Cause.empty)]
+    this.lastFailures.delete(fiber)
+    if (errors.includes(iteration.input)) this.onRetry?.(fiber, iteration)
   }
 
   private enter(fiber: AnyFiber, context: Context.Context<never>, outer: Round, left: Round | undefined): Round {

@@ -40,19 +40,15 @@ const pause = (epoch: Epoch, millis: number): Effect.Effect<void> =>
 
 /** Waits until the steps so far are durable, and the store has confirmed the epoch. */
 const commit = (epoch: Epoch): Effect.Effect<void, Refused> =>
-  Microtask.callback((resume) => {
-    const refuse = () => resume(Effect.fail(hasMoved()))
-    if (!epoch.isOpen) return refuse()
+  epoch.wait<void, Refused>((done) => {
     const now = epoch.env.tasks.now()
-    epoch.onClose.add(refuse)
     epoch.step({
       onCommitted: () => {
         confirmedAt.set(epoch, now)
-        epoch.onClose.delete(refuse)
-        resume(Effect.void)
+        done()
       }
     })
-  })
+  }, Effect.failSync(hasMoved))
 
 /** Waits until a committed send has been handled. It looks at growing intervals, up to twice in a tick of the node. */
 const delivery = (epoch: Epoch, gated: Gated, sequence: number, millis: number): Effect.Effect<void, Refused> => {

@@ -5,7 +5,7 @@
  */
 import type { Environment } from "../partition/Environment.js"
 import { senderIn } from "../rows/origins.js"
-import { addCount } from "../step/counts.js"
+import { addCount } from "../runtime/counts.js"
 import type { Draft } from "../step/Draft.js"
 import { describeActor, type Outbox } from "../step/Outbox.js"
 import type { Refused } from "../step/Result.js"

@@ -3,7 +3,6 @@
  * so no key is needed. Nobody waits who could try again, so an attempt that was refused or has crashed is repeated like a job.
  */
 import * as Effect from "effect/Effect"
-import { type AnyFiber, interrupt } from "../../../../actor/internal/fiber.js"
 import { Ring } from "../../../../actor/internal/Ring.js"
 import { lastSend } from "../../../../protocols/durable-actors/Owner.js"
 import * as Protocol from "../../../../protocols/transactions/Transactions.js"
@@ -63,15 +62,13 @@ export class Starts {
   private readonly due = new Ring<string>()
   private readonly running = new Set<string>()
   private readonly obstacles = new Map<string, string>()
-  private readonly fibers = new Map<string, AnyFiber>()
+  private readonly waits = new Set<string>()
 
   constructor(
     private readonly ledger: Ledger,
     private readonly coordinator: Coordinator,
     private readonly outbox: Outbox
-  ) {
-    ledger.epoch.onClose.add(() => this.fibers.forEach((fiber) => interrupt(fiber)))
-  }
+  ) {}
 
   private clientOf(name: string): Started {
     return this.ledger.state.records.get(name)!.client as Started // no other record is passed to this class
@@ -87,14 +84,12 @@ export class Starts {
   }
 
   private after<E>(name: string, wait: Effect.Effect<unknown, E>, then: (error?: string) => void): void {
-    const { fibers, ledger: { epoch } } = this
-    let hasEnded = false
-    const fiber = epoch.run(wait, (exit) => {
-      hasEnded = true
-      fibers.delete(name)
+    const { ledger: { epoch }, waits } = this
+    waits.add(name)
+    epoch.fork(wait, (exit) => {
+      waits.delete(name)
       if (epoch.isOpen) then(exit._tag === "Success" ? undefined : briefOf(exit.cause))
     })
-    if (fiber !== undefined && !hasEnded) fibers.set(name, fiber)
   }
 
   /** Like the call of a job, a transaction follows the earlier sends of its actor to the same actors. It takes no slot meanwhile. */
@@ -164,7 +159,7 @@ export class Starts {
   private stall(name: string, obstacle: string): void {
     this.obstacles.set(name, obstacle)
     this.due.push(name)
-    if (!this.fibers.has(allDue)) this.after(allDue, Durations.sleep(obstacleMillis), () => this.fill())
+    if (!this.waits.has(allDue)) this.after(allDue, Durations.sleep(obstacleMillis), () => this.fill())
   }
 
   private putOff(name: string, obstacle: string, millis = obstacleMillis): void {

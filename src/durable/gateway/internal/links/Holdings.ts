@@ -4,6 +4,7 @@
  * To refuse new requests at the limit would let one stalled client shut all others out. So the gateway makes room
  * instead, and drops connections of the users who hold the most. Their clients can repeat everything that is lost.
  */
+import { addCount } from "../../../actors/internal/runtime/counts.js"
 
 export const tooMuch = "the gateway holds too much for its clients (maxTransitBytes)"
 
@@ -43,26 +44,18 @@ export class Holdings {
 
   private add(holder: Holder, bytes: number, sign: 1 | -1, shared: object | undefined): void {
     if (bytes === 0) return
-    count(this.sizes, holder, sign * bytes)
-    const isOnly = shared === undefined || count(this.sharers, shared, sign) === Math.max(sign, 0)
+    addCount(this.sizes, holder, sign * bytes)
+    const isOnly = shared === undefined || addCount(this.sharers, shared, sign) === Math.max(sign, 0)
     if (isOnly) this.bytes += sign * bytes
   }
 
   /** Frees an eighth at once, so that it seldom has to sort. The last holder stays, so that any one message can pass. */
   private makeRoom(): void {
     const totals = new Map<string | undefined, number>()
-    for (const [{ user }, bytes] of this.sizes) count(totals, user, bytes)
+    for (const [{ user }, bytes] of this.sizes) addCount(totals, user, bytes)
     for (const holder of [...this.sizes.keys()].toSorted((a, b) => totals.get(b.user)! - totals.get(a.user)!)) {
       if (this.bytes <= this.maxBytes * 7 / 8 || this.sizes.size <= 1) return
       holder.evict()
     }
   }
-}
-
-/** Changes one count, and returns it. A key whose count is 0 takes no memory. */
-export const count = <Key>(counts: Map<Key, number>, key: Key, change: number): number => {
-  const sum = (counts.get(key) ?? 0) + change
-  if (sum === 0) counts.delete(key)
-  else counts.set(key, sum)
-  return sum
 }

@@ -1,5 +1,5 @@
 /** Counts what each user holds, and how fast they ask. A user who holds nothing is forgotten after a few seconds. */
-import { count } from "../links/Holdings.js"
+import { addCount } from "../../../actors/internal/runtime/counts.js"
 import { overLimit } from "./failures.js"
 import type { Settings } from "./limits.js"
 import type { Counts } from "./metrics.js"
@@ -68,7 +68,7 @@ export class Quotas {
   }
 
   releaseBytes(user: string, bytes: number): void {
-    count(this.bytes, user, -bytes)
+    addCount(this.bytes, user, -bytes)
     this.totalBytes -= bytes
   }
 
@@ -109,7 +109,7 @@ export class Quotas {
   }
 
   private add(kind: Kind, user: string, change: number): void {
-    count(this.held[kind], user, change)
+    addCount(this.held[kind], user, change)
     this.totals[kind] += change
   }
 }

@@ -24,7 +24,6 @@ import { detailOfCause } from "../exits.js"
 import { hasChildren } from "../finalizers.js"
 import { heldItems } from "../items.js"
 import { persistently } from "../retries.js"
-import { RetryWatch } from "../RetryWatch.js"
 import { ask } from "./calls.js"
 import { type Lease, Renew } from "./declaration.js"
 import { FormerCalls, ItemHeld, originOfItem } from "./origin.js"
@@ -128,7 +127,7 @@ export class Work implements Running {
     const { id, node: { env: { tasks } } } = this.queue
     let own: AnyFiber | undefined
     const rounds = new Rounds()
-    const retries = new RetryWatch(({ count, error }) => {
+    rounds.onRetry = (_, { attempt: count, input: error }) => {
       if (this.status === "withdrawn") {
         const text = `${this.describe()} was withdrawn, so it is not retried`
         tasks.log(`${text}. That step is not compensated. Check whether a failed attempt has had its effect`)
@@ -138,17 +137,11 @@ export class Work implements Running {
       }
       if (count >= stuckFailures) this.failure = `keeps failing: ${briefOf(error)}`
       tasks.warn(`retries ${id}`, `${this.describe()} has failed, and is retried: ${detailOfCause(Cause.fail(error))}`)
-    })
+    }
     const watched = observed(Effect.provideService(this.withOrigin(effect, rounds), CurrentItem, this), {
       hasSpan: () => true,
-      onFailure: (fiber, cause) => {
-        rounds.onFailure(fiber, cause)
-        retries.onFailure(fiber, cause)
-      },
-      onOperation: (fiber) => {
-        rounds.onOperation(fiber)
-        retries.onOperation(fiber)
-      }
+      onFailure: (fiber, cause) => rounds.onFailure(fiber, cause),
+      onOperation: (fiber) => rounds.onOperation(fiber)
     })
     const { id: itemId, waiter } = this.item
     const held = waiter?.isHeld === true ? waiter.deferred : undefined

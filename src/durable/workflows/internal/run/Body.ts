@@ -155,7 +155,7 @@ export class Body {
   /** Also watches the fibers for retries and Scopes. It also names the execution in log lines, and gives recorded activities no span. */
   private watched<A, E, R>(payload: unknown, body: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
     const { observer, registration: { workflow }, run: { history, reports, retries, setup, turns, uses } } = this
-    const { onOperation: watchRetries } = retries.watch
+    uses.rounds.onRetry = retries.onRetry
     const onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {
       observer.onFailure(fiber, cause)
       retries.onFailure(fiber, cause)
@@ -163,7 +163,6 @@ export class Body {
     let guarded: Context.Context<never> | undefined
     const onOperation = (fiber: AnyFiber): void => {
       observer.onOperation(fiber)
-      watchRetries(fiber)
       if (!setup.link.isAhead || fiber.context === guarded) return
       guarded = fiber.context
       guardScopeOf(fiber)

@@ -10,12 +10,12 @@ import { iterationOf } from "../../../../fibers/Loops.js"
 import * as Microtask from "../../../../fibers/Microtask.js"
 import { interrupt } from "../../../../fibers/resumption.js"
 import { briefOf } from "../../../actors/internal/errors.js"
-import { RetryWatch } from "../RetryWatch.js"
+import type { Iteration } from "../../../actors/internal/step/Rounds.js"
 import type { Begun, Reports, Streak } from "./Reports.js"
 
 interface Loop extends Streak {
   /** The metadata of its latest attempt. */
-  readonly iteration: object
+  readonly iteration: Iteration
   /** The last failure within that attempt. It is counted when the sleep begins. */
   failure: Cause.Cause<unknown> | undefined
   isCounted: boolean
@@ -44,7 +44,8 @@ export class Retries {
     )
   }
 
-  readonly watch = new RetryWatch(({ count, error, fiber, iteration }) => {
+  readonly onRetry = (fiber: AnyFiber, iteration: Iteration): void => {
+    const { attempt: count, input: error } = iteration
     const activity = this.activityOf(fiber)
     if (activity === undefined || activity.origin.isEnded) return
     const { loops, run, run: { reports } } = this
@@ -58,10 +59,9 @@ export class Retries {
     activity.isGivenUp = true
     reports.onGivenUp(name, count)
     throw new Error(`an interruption has ended the retries of the activity ${JSON.stringify(name)}`, { cause: error })
-  })
+  }
 
   readonly onFailure = (fiber: AnyFiber, cause: Cause.Cause<unknown>): void => {
-    this.watch.onFailure(fiber, cause)
     const loop = this.loops.get(fiber)
     if (loop !== undefined && iterationOf(fiber.context) === loop.iteration) loop.failure = cause
   }

@@ -1,6 +1,5 @@
 /** Tells a durable verdict to the locked actors and then to the record, and deletes it when all have acknowledged it. */
 import * as Effect from "effect/Effect"
-import { interrupt } from "../../../../../actor/internal/fiber.js"
 import * as Protocol from "../../../../../protocols/transactions/Transactions.js"
 import type { Announcement, Notice } from "../../../../../protocols/transactions/Types.js"
 import * as Durations from "../../../../../time/Durations.js"
@@ -28,10 +27,7 @@ export const announce = (ledger: Ledger, caller: Caller, verdict: Verdict): void
     })
     const delay = Math.min(maxRetryMillis, backoffAfter(failures))
     // the next owner announces the verdict again, so this one must not keep its node from stopping
-    const onClose = (): void => void (fiber && interrupt(fiber))
-    epoch.onClose.add(onClose)
-    const fiber = epoch.run(failures === 0 ? call : Effect.andThen(Durations.sleep(delay), call), (exit) => {
-      epoch.onClose.delete(onClose)
+    epoch.fork(failures === 0 ? call : Effect.andThen(Durations.sleep(delay), call), (exit) => {
       if (!epoch.isOpen) return
       if (exit._tag === "Failure") return tasks.soon(() => epoch.isOpen && tell(notice, failures + 1))
       left = Protocol.acknowledge(left!, notice)

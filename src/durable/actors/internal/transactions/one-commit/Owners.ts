@@ -1,6 +1,5 @@
 /** Takes the requests of coordinators to the owners of actors. One for this node needs no call. */
 import * as Effect from "effect/Effect"
-import { interrupt } from "../../../../../actor/internal/fiber.js"
 import type { Caller } from "../../calls/Caller.js"
 import type { Host, Partition } from "../../Feature.js"
 import type { Principal } from "../../hosts/Driver.js"
@@ -62,11 +61,7 @@ export class Owners {
       onSuccess: (outcome) => outcome._tag === "Success" ? ownerReply.decode(outcome.value.bytes) : undefined,
       onFailure: () => undefined
     })
-    let fiber: ReturnType<Epoch["run"]> = undefined
-    const onClose = (): void => void (fiber && interrupt(fiber))
-    home.onClose.add(onClose)
-    fiber = home.run(call, (exit) => {
-      home.onClose.delete(onClose)
+    home.fork(call, (exit) => {
       if (exit._tag === "Success" && exit.value !== undefined) this.later(home, onReply, exit.value)
       else home.abort()
     })
