@@ -74,21 +74,15 @@ export interface RunOutline extends Outline {
   readonly renumber: (message: { readonly _tag: string }) => { readonly _tag: string }
 }
 
-/** `hasEvents` is true if anybody waits for events of the type, and `reusesNames` after a warning whose topic `isReuse`. */
+/** `hasEvents` is true if anybody waits for events of the type. */
 export interface Outlines {
-  readonly ofActor: (
-    state: unknown,
-    history: ReadonlyArray<unknown>,
-    hasEvents: boolean,
-    reusesNames: boolean
-  ) => Outline
+  readonly ofActor: (state: unknown, history: ReadonlyArray<unknown>, hasEvents: boolean) => Outline
   readonly ofMessage: (message: { readonly _tag: string }) => Outline
-  readonly ofRun: (exchanges: ReadonlyArray<Exchange>, reusesNames: boolean) => RunOutline
+  readonly ofRun: (exchanges: ReadonlyArray<Exchange>) => RunOutline
   /** The tags of the messages whose arrival a check leaves out if the job that has sent them is lost. */
   readonly forgettable: ReadonlyArray<string>
   /** The pause before it repeats a failed call for the first time. */
   readonly retryMillis: number
-  readonly isReuse: (topic: string) => boolean
 }
 
 /** How claims and reports of a model check show the actors of such a type. */

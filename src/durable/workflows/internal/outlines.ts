@@ -29,29 +29,25 @@ const withoutResult = new Set<Entry["kind"]>([
   "ending"
 ])
 
-/** A result with a turn is handed out by its position only to a body that asks for its name a second time. */
+/** A result with a turn is handed out by that turn, and not by its position. */
 const isResultWithTurn = ({ kind, name, turn }: Entry, next: Entry | undefined): boolean =>
   (kind === "activity" && turn !== null) ||
   (kind === "signal" && name.startsWith(racePrefix) && next?.kind === "received" && next.name === keys.deferred(name))
 
 /** Returns the entries with each arrival as late as it can stand. Arrivals keep their order, which decides races. */
-const inNormalOrder = (entries: ReadonlyArray<Entry>, reusesNames: boolean): ReadonlyArray<Entry> => {
+const inNormalOrder = (entries: ReadonlyArray<Entry>): ReadonlyArray<Entry> => {
   const [ordered, arrivals] = [new Array<Entry>(), new Array<Entry>()]
   entries.forEach((entry, at) => {
-    const isPassable = withoutResult.has(entry.kind) || (!reusesNames && isResultWithTurn(entry, entries[at + 1]))
+    const isPassable = withoutResult.has(entry.kind) || isResultWithTurn(entry, entries[at + 1])
     if (isArrival(entry)) arrivals.push(entry)
     else for (const one of isPassable ? [entry] : [...arrivals.splice(0), entry]) ordered.push(one)
   })
   return [...ordered, ...arrivals]
 }
 
-const ofActor: Outlines["ofActor"] = (state, history, hasEvents, reusesNames) => {
+const ofActor: Outlines["ofActor"] = (state, history, hasEvents) => {
   const { event, job, run, write: _write, ...rest } = state as State // the Schemas of the type have decoded both
-  return {
-    job,
-    run,
-    shape: [rest, job === 0, hasEvents && event, inNormalOrder(history as ReadonlyArray<Entry>, reusesNames)]
-  }
+  return { job, run, shape: [rest, job === 0, hasEvents && event, inNormalOrder(history as ReadonlyArray<Entry>)] }
 }
 
 const ofMessage: Outlines["ofMessage"] = (message) => {
@@ -144,7 +140,7 @@ class Memory {
   }
 }
 
-const ofRun: Outlines["ofRun"] = (exchanges, reusesNames) => {
+const ofRun: Outlines["ofRun"] = (exchanges) => {
   const memory = new Memory()
   for (const [at, exchange] of exchanges.entries()) if (exchanges[at + 1]?.isRetry !== true) memory.add(exchange)
   const { events, firstLength, history, isBehind, run, steps, writes } = memory
@@ -153,7 +149,7 @@ const ofRun: Outlines["ofRun"] = (exchanges, reusesNames) => {
   return {
     run,
     events,
-    shape: [steps, inNormalOrder(history, reusesNames), hasNews],
+    shape: [steps, inNormalOrder(history), hasNews],
     next: isBehind ? new Read({ from: history.length }) : undefined,
     renumber: (message) =>
       "run" in message
@@ -168,6 +164,5 @@ export const outlines: Outlines = {
   ofRun,
   // a late `Begin` is like a repeated one, which `repeatable` leaves out
   forgettable: ["Begin", "Read", "Look"],
-  retryMillis: firstMillis,
-  isReuse: (topic) => topic.startsWith("reuse ")
+  retryMillis: firstMillis
 }

@@ -45,8 +45,6 @@ export interface Application extends Readonly<typeof limits> {
   readonly queriedTypes: ReadonlyArray<string>
   /** False once the search must tell equivalent states of workflows apart. */
   readonly mergesExecutions: boolean
-  /** True once the body of a workflow has used a name twice. Fewer of its states are then equivalent. */
-  readonly reusesNames: boolean
   readonly forceResends: boolean
   /** True without the option `clock`. The search then begins with a clock that stands still, and moves it if that matters. */
   readonly isClockGuessed: boolean
@@ -171,7 +169,6 @@ export const applicationOf = <R, P>(options: Options<R, P>): Application => {
     forceResends,
     followsPromises: false,
     mergesExecutions: true,
-    reusesNames: false,
     queriedTypes: [],
     timeout: millisOf(timeout),
     keptEvents: [],

@@ -95,8 +95,8 @@ export const explore = (given: Application, prepared: Prepared): Exploration => 
       if (!(thrown instanceof Restart)) throw thrown
       const { change, note } = thrown
       const application = { ...runner.application, ...change }
-      // the runs of tasks depend only on the clock, but a false symmetry or equivalence may have caused runs that no real state has
-      if ((change.clock ?? change.symmetry ?? change.reusesNames) === undefined) runner.application = application
+      // the runs of tasks depend only on the clock, but a false symmetry may have caused runs that no real state has
+      if ((change.clock ?? change.symmetry) === undefined) runner.application = application
       else runner = new Runner(application, prepared, runner.deadline)
       if (note !== undefined && !given.isSymmetryGuessed) notes.push(note)
     }

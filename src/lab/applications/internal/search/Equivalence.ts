@@ -83,12 +83,7 @@ export class Equivalence {
     const entries = Object.keys(history).sort().map((key) =>
       entryOf(bodies.read("collection", ["history", history[key]!]))[1]
     )
-    const outline = bodies.outlines.ofActor(
-      bodies.read("state", ["", state]),
-      entries,
-      this.hasEvents,
-      this.worlds.runner.application.reusesNames
-    )
+    const outline = bodies.outlines.ofActor(bodies.read("state", ["", state]), entries, this.hasEvents)
     return { ...outline, actor: keyOf(actor), shape: [actor, outline.shape, others, this.hasEvents && lastEvent] }
   }
 

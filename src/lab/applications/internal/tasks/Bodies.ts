@@ -75,7 +75,7 @@ export class Bodies {
       const make = () => ({ exchange: this.exchangeOf(input, tape.slice(0, at), entry), next: new Map() })
       return (prefix = prefix.next.getOrInsertComputed(key, make)).exchange!
     })
-    return this.outlines.ofRun(exchanges, this.runner.application.reusesNames)
+    return this.outlines.ofRun(exchanges)
   }
 
   read(kind: "state" | "collection" | "message", value: Packed): unknown {

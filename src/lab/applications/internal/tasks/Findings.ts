@@ -26,8 +26,6 @@ export class Findings {
   }
   /** The tasks that have given a call a timeout of their own. */
   readonly impatient = new Set<string>()
-  /** Whether the body of a workflow has asked for a name that it had used. */
-  reusesNames = false
 
   /** Those of a probe are dropped, so they are not worth a stack trace. `uuids` has the name that each generated UUID stands for. */
   constructor(readonly isReported = true, readonly uuids = new Map<string, string>()) {}

@@ -98,7 +98,6 @@ export class Runner {
     run = isShared && bodies.isBody(input) ? bodies.runOf(input, tape, execute) : execute()
     if (run === late) return run
     this.runs.set(key, run).set(sorted, run)
-    if (this.findings.reusesNames && !this.application.reusesNames) throw new Restart({ reusesNames: true })
     this.times.restartIfLearnt()
     return run
   }

@@ -210,7 +210,7 @@ export const perform = (
   const run = (references: References): void => {
     const tasks = new Tasks(references, clock, inModel)
     tasks.guard = (f) => f() // a defect must end the task as unexplored
-    tasks.warn = (topic) => setup.findings.reusesNames ||= setup.application.engine?.outlines.isReuse(topic) === true
+    tasks.warn = constVoid
     sandbox.scheduleTask(() => begin(setup, input, sandbox, sources, tasks))
   }
   watchFibers()
