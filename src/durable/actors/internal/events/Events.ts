@@ -33,7 +33,7 @@ export class Events implements Feature {
     const turns = Semaphore.makeUnsafe(1)
     const edit = (draft: Draft) => draft.part(this).sweep()
     this.sweeps = new PerEpoch((epoch) => new Sweep({ collections, epoch, host, turns }, edit))
-    reminders.onFire(purge, (draft, row, dueAt) => draft.part(this).continuePurge(row, dueAt))
+    reminders.ownReminders.set(purge, (draft, row, dueAt) => draft.part(this).continuePurge(row, dueAt))
   }
 
   open({ epoch }: Partition): void {

@@ -30,17 +30,12 @@ export class Failing {
     if (this.byKey.size < maxListed) this.byKey.set(key, reminder)
   }
 
-  /** Forgets the reminders whose rows a step removes. */
-  follow(rows: ReadonlyArray<Row>): void {
+  /** Forgets the reminders whose rows a step removes. `before` and `after` are the row of its actor. */
+  follow(rows: ReadonlyArray<Row>, typeName: string, before: ActorRow, after: ActorRow): void {
     if (this.byKey.size === 0) return
     for (const { key, table, value } of rows) if (table === "reminders" && value === undefined) this.byKey.delete(key)
-  }
-
-  /** A deletion leaves the rows of the reminders whose names are in a collection. They never fire, and are removed later. */
-  followDeletion(typeName: string, before: ActorRow, after: ActorRow): void {
-    if (this.byKey.size === 0 || generationIn(before) === undefined || generationIn(before) === generationIn(after)) {
-      return
-    }
+    // a deletion leaves the rows of the reminders whose names are in a collection. They never fire, and are removed later
+    if (generationIn(before) === undefined || generationIn(before) === generationIn(after)) return
     for (const [key, { id, type }] of this.byKey) {
       const isGone = type === typeName && id === before.id && !after.reminders.some(([, other]) => other === key)
       if (isGone) this.byKey.delete(key)

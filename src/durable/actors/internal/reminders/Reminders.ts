@@ -18,6 +18,7 @@ import { Timetable } from "./Timetable.js"
 
 export class Reminders implements Context, Feature {
   readonly renewed = new Map<Subject, Renewed>()
+  /** Other features add their reminders without a message. A name is the key here, or begins with that key and a slash. */
   readonly ownReminders = new Map<string, OnFire>()
   readonly failing = new PerEpoch(() => new Failing())
   private readonly dueRows: DueRows
@@ -35,11 +36,6 @@ export class Reminders implements Context, Feature {
 
   itemOf(due: Due): ReminderItem {
     return new ReminderItem(this, due)
-  }
-
-  /** Lets another feature have reminders without a message. Their names are `name`, or begin with `name/`. */
-  onFire(name: string, f: OnFire): void {
-    this.ownReminders.set(name, f)
   }
 
   open({ epoch }: Partition): void {
@@ -106,8 +102,7 @@ export class Reminders implements Context, Feature {
   restore({ actor: { epoch, type }, before, row, rows }: Restored): RestoredPart | undefined {
     const own = rows.filter(({ table }) => table === "reminders")
     const apply = (): void => {
-      this.failing.of(epoch).follow(own)
-      this.failing.of(epoch).followDeletion(type.name, before, row)
+      this.failing.of(epoch).follow(own, type.name, before, row)
       const times = own.map(({ value }) => (value && reminderRow.decode(value).scheduledAt) ?? -Infinity)
       noteScheduling(epoch, this, times.reduce((latest, time) => Math.max(latest, time), -Infinity))
     }

@@ -278,8 +278,7 @@ export class RemindersPart implements StepPart {
   apply(): void {
     const { epoch, failed, renewed, scheduledAt, shared, step } = this
     const failing = shared.failing.of(epoch)
-    failing.follow(step.rows)
-    failing.followDeletion(step.actor.type.name, step.before, step.row)
+    failing.follow(step.rows, step.actor.type.name, step.before, step.row)
     if (failed !== undefined) failing.add(...failed)
     if (renewed !== undefined) shared.renewed.set(step.actor, renewed)
     noteScheduling(epoch, shared, scheduledAt)
