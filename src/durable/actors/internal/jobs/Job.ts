@@ -58,20 +58,13 @@ export interface Job extends Attempted, Placed {
   readonly slot: Slot | undefined
 }
 
-/** Returns undefined unless the job runs a `Task`. The job keeps the keys, because reading them decodes the payload. */
-const keysOfTask = (job: Job): TaskKeys | undefined => {
-  if (job.taskKeys !== undefined) return job.taskKeys
+/** Returns the title and the keys of the task that a job runs, if any. The job keeps the keys, because reading them decodes the payload. */
+export const taskOf = (job: Job) => {
   const { epoch: { env }, row } = job
-  const keys = declaredTaskOf(env, { ...row, message: row.job })
+  const keys = job.taskKeys ?? declaredTaskOf(env, { ...row, message: row.job })
   // before its first attempt, the node may not have fetched its format
   if (job.firstStartedAt !== undefined) job.taskKeys = keys
-  return keys
-}
-
-/** Returns the title and the keys of the task that a job runs, as a `Trouble` has them. */
-export const taskOf = (job: Job) => {
-  const keys = keysOfTask(job)
-  return { task: keys && taskTitleOf(job.row.type, keys), keys }
+  return { task: keys && taskTitleOf(row.type, keys), keys }
 }
 
 /** Names a job where its actor is known. */

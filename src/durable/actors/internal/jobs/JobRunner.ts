@@ -12,7 +12,6 @@ import type { Epoch } from "../partition/Epoch.js"
 import { quarantined, type Suspects } from "../quarantine/Suspects.js"
 import { heldFor, holdsOf, Misuse } from "../runtime/Holds.js"
 import type { Runnable } from "../runtime/Scheduler.js"
-import type { Outbox } from "../step/Outbox.js"
 import { expiryDetail } from "../step/UsedKeys.js"
 import { Attempt, noteFailure, type Outcome } from "./Attempt.js"
 import { isHopeless, nextDelay, NoMessage, Parked, Unreadable, withFailure } from "./attempts.js"
@@ -27,11 +26,8 @@ import { Shelf } from "./Shelf.js"
 
 interface Services {
   readonly host: Host
-  readonly outbox: Outbox
   readonly suspects: Suspects
   readonly spentKeys: SpentKeys
-  /** False if a partition that is being handed over leaves further attempts to its next owner. */
-  readonly mayStart: (epoch: Epoch) => boolean
 }
 
 /** A job that this node cannot read is looked at again after this time. */
@@ -49,15 +45,15 @@ export class JobRunner extends JobTable implements Runnable {
   private readonly continuations: Continuations
 
   constructor(env: Environment, private readonly services: Services) {
-    super(env, services.outbox, services.suspects)
-    this.endings = new Endings(env, this, services.outbox)
+    super(env, services.host.outbox, services.suspects)
+    this.endings = new Endings(env, this, services.host.outbox)
     this.shelf = new Shelf(services.host)
     this.continuations = new Continuations(env, this.group)
   }
 
   /** Whether a delay of a job depends on the age of this epoch's partition. */
   hasDelays(epoch: Epoch): boolean {
-    return this.delayed.has(epoch) && this.hasAny(epoch)
+    return this.delayed.has(epoch) && (this.epochs.get(epoch)?.size ?? 0) > 0
   }
 
   /** Call it when the row of a job is durable. */
@@ -129,7 +125,9 @@ export class JobRunner extends JobTable implements Runnable {
     // a job keeps its concurrency slot while it waits for its Schemas or for the quarantine
     const begin = (): void => {
       const { epoch, suspect } = job
-      if (job.status !== "waiting" || epoch.status !== "serving" || !this.services.mayStart(epoch)) return release()
+      if (job.status !== "waiting" || epoch.status !== "serving") return release()
+      // an attempt that begins during a handover must be able to have all its time at this node
+      if (epoch.handover !== undefined && this.env.driver.isStopping) return release()
       if (this.env.shutdown.holdsWork) {
         job.status = "paused"
         suspects.putBack(suspect)

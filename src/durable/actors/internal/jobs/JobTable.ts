@@ -27,7 +27,7 @@ export class JobTable implements BacklogSource {
   readonly letters = new WeakMap<Epoch, JobLetters>()
   readonly places: Places<Job>
   /** By the keys of their rows. */
-  private readonly epochs = new Map<Epoch, Map<string, Job>>()
+  protected readonly epochs = new Map<Epoch, Map<string, Job>>()
   private readonly names = new Map<string, Job>()
   /** By the names of their types. */
   private readonly pools = new Map<string, Pool>()
@@ -75,10 +75,6 @@ export class JobTable implements BacklogSource {
 
   get(epoch: Epoch, key: string): Job | undefined {
     return this.epochs.get(epoch)?.get(key)
-  }
-
-  hasAny(epoch: Epoch): boolean {
-    return (this.epochs.get(epoch)?.size ?? 0) > 0
   }
 
   /** Takes over what earlier epochs have left, and returns the jobs. When the epoch closes, they are interrupted. */

@@ -216,11 +216,9 @@ export class Jobs implements Feature {
     caller: Caller,
     private readonly hasWaitingResult: HasWaitingResult
   ) {
-    const { env, outbox } = host
-    // an attempt that begins during a handover must be able to have all its time at this node
-    const mayStart = (epoch: Epoch) => epoch.handover === undefined || !env.driver.isStopping
+    const { env } = host
     this.env = env
-    this.runner = new JobRunner(env, { host, mayStart, outbox, suspects, spentKeys })
+    this.runner = new JobRunner(env, { host, suspects, spentKeys })
     this.moved = new MovedAttempts(env, caller, spentKeys)
     this.leases = new Leases(host, this.runner)
   }

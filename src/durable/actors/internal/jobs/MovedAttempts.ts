@@ -29,7 +29,7 @@ const patience = 4
 
 class MovedAttempt implements Remote {
   private readonly env: Environment
-  private readonly job: Job
+  readonly job: Job
   private fibers: Array<AnyFiber | undefined> = []
   /** Sends the latest batch of elements. */
   private forwarding: AnyFiber | undefined = undefined
@@ -39,10 +39,6 @@ class MovedAttempt implements Remote {
   constructor(private readonly attempt: Attempt, private readonly services: MovedAttempts) {
     this.job = attempt.job
     this.env = attempt.job.epoch.env
-  }
-
-  get partition(): number {
-    return this.job.epoch.partition
   }
 
   start(): void {
@@ -208,7 +204,7 @@ export class MovedAttempts {
   tick(): number {
     const { driver } = this.env
     for (const moved of this.all) {
-      if (!driver.hasSuccessor && driver.state.routes[moved.partition]!.owner === "") moved.cutOff()
+      if (!driver.hasSuccessor && driver.state.routes[moved.job.epoch.partition]!.owner === "") moved.cutOff()
     }
     return this.all.size > 0 ? 0 : Infinity
   }
