@@ -7,7 +7,7 @@
  */
 import * as Cause from "effect/Cause"
 import type { Diagnosis } from "../../../actors/internal/jobs/Job.js"
-import { stuckFailures } from "../../../actors/internal/jobs/troubles.js"
+import { failedTimes, stuckFailures } from "../../../actors/internal/jobs/troubles.js"
 import type { Environment } from "../../../actors/internal/partition/Environment.js"
 import type { Wait } from "../../../actors/internal/runtime/Waits.js"
 import type { Origin } from "../../../actors/internal/step/Origin.js"
@@ -48,12 +48,9 @@ export interface Streak {
 /** Effect makes activities of its own for short sleeps, and for the Schedule of `Activity.retry`. */
 const isOfEffect = (name: string): boolean => name.startsWith(clockPrefix) || name.startsWith(retryPrefix)
 
-const timesOf = (count: number): string => count === 1 ? "once" : `${count} times`
-
 const activityOf = (name: string): string => `the activity ${quote(name)}`
 
-const reasonOf = ({ count, error, name }: Streak): string =>
-  `${activityOf(name)} has failed ${timesOf(count)}: ${error}`
+const reasonOf = ({ count, error, name }: Streak): string => `${activityOf(name)} ${failedTimes(count)}: ${error}`
 
 export class Reports {
   /** The idempotency key, if it is known. */
@@ -131,7 +128,7 @@ export class Reports {
   onGivenUp(name: string, count: number): void {
     const why = this.run.setup.link.history.interruption === undefined ? "has a failed branch" : "was interrupted"
     this.log(
-      `${this.subject} ${why}, so ${activityOf(name)} is not retried after it has failed ${timesOf(count)}. ` +
+      `${this.subject} ${why}, so ${activityOf(name)} is not retried after it ${failedTimes(count)}. ` +
         "That step is not compensated. Check whether a failed attempt has had its effect"
     )
   }
