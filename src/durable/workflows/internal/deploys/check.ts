@@ -15,10 +15,11 @@ import type { ActorStoreError } from "../../../actors/internal/stores/types.js"
 import { absenceOf } from "../attempt.js"
 import { CurrentEngine, type Engine } from "../Engine.js"
 import { keys, quote, type State, workflowIn } from "../execution/data.js"
+import type { Collections } from "../operations/collections.js"
 import { isOutsideSignal } from "../operations/retry.js"
 import { type Objection, Replay } from "./replay.js"
 import { type CheckReport, Tally } from "./report.js"
-import { listOpen, type Open, readOpen, type Unreadable } from "./stored.js"
+import { listOpen, readOpen, type Unreadable } from "./stored.js"
 
 /**
  * @since 0.5.0
@@ -90,10 +91,10 @@ class Check {
       : { kind: "blocked", cause: absenceOf(this.engine, name, state) }
   }
 
-  private onListed(found: Open | Unreadable): void {
+  private onListed(found: Collections | Unreadable): void {
     const { engine, limits: { maxReplays }, pending, tally } = this
-    const { actorId } = found
-    if ("cause" in found) return tally.add(actorId, { kind: "unchecked", cause: found.cause })
+    if ("cause" in found) return tally.add(found.actorId, { kind: "unchecked", cause: found.cause })
+    const actorId = found.target.id
     const [name, { version }, absence] = [workflowIn(actorId), found.state, this.absence(actorId, found.state)]
     tally.versions.add({ workflow: name, version, isMissing: engine.find(name, version) === undefined })
     if (absence !== undefined) tally.add(actorId, absence)

@@ -12,33 +12,27 @@ import { Execution } from "../execution/declaration.js"
 import { type Collections, executionIn } from "../operations/collections.js"
 import { historyOf } from "../operations/stored.js"
 
-/** An execution that has started and not ended. */
-export interface Open extends Collections {
-  readonly actorId: string
-}
-
 export interface Unreadable {
   readonly actorId: string
   readonly cause: string
 }
 
-/** Returns undefined unless the row of an actor has an open execution. Dies if it cannot be read. */
+/** Returns undefined unless the row of an actor has an execution that has started and not ended. Dies if it cannot be read. */
 const openIn = Effect.fnUntraced(function*(node: Node, row: Uint8Array | undefined) {
   const found = yield* executionIn(node, row)
   if (found === undefined) return undefined
   const { status } = found.state
-  if (status === "absent" || status === "early" || hasEnded(status)) return undefined
-  return { ...found, actorId: found.target.id } satisfies Open
+  return status === "absent" || status === "early" || hasEnded(status) ? undefined : found
 })
 
 /**
  * Lists by the ids, and not by the index of the statuses. An execution whose status changes moves within that index, so a long
  * query can miss it. The index also refuses queries while some hosts lack the engine.
  */
-export const listOpen = (node: Node): Stream.Stream<Open | Unreadable | undefined, ActorStoreError> =>
+export const listOpen = (node: Node): Stream.Stream<Collections | Unreadable | undefined, ActorStoreError> =>
   Stream.mapEffect(
     rowsOf(node.env.store, "actors", part(typeName)),
-    ([, key, row]): Effect.Effect<Open | Unreadable | undefined, ActorStoreError> =>
+    ([, key, row]): Effect.Effect<Collections | Unreadable | undefined, ActorStoreError> =>
       Effect.catchDefect(
         openIn(node, row),
         (error) => Effect.succeed({ actorId: addressOf(key).id, cause: `its state cannot be read: ${briefOf(error)}` })
