@@ -44,7 +44,7 @@ function* obstaclesOf(
     `for ${Math.round((tasks.now() - time) / 100) / 10} seconds` +
     (lastFailure.at >= time ? `. Its last error: ${lastFailure.text}` : "")
   if (isStopping) yield "the node is stopping"
-  const rivalry = timelines.problem ?? store.services?.rivalry()
+  const rivalry = timelines.rules.problem ?? store.services?.rivalry()
   if (rivalry !== undefined) return yield rivalry
   if (!progress.hasView) return yield "the node is starting, and waits for the store"
   if (isLongAgo(progress.askedAt)) return yield `the store has not answered ${since(progress.askedAt)}`

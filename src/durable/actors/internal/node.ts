@@ -290,7 +290,7 @@ class Parts implements Node, Listener {
     time.decide()
     // other hosts have probably taken over, and run the same jobs and singletons
     const isCutOff = !this.env.membership.isAlone && 1_000 * driver.link.silence > 4 * settings.lostAfter
-    if (isCutOff || timelines.problem !== undefined || timelines.hasMadeWay) {
+    if (isCutOff || timelines.rules.problem !== undefined || timelines.rules.hasMadeWay) {
       for (const { epoch } of hosting.partitions.values()) epoch.abort()
     }
     timelines.beat()

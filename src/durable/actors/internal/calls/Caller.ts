@@ -170,7 +170,7 @@ export class Caller {
   private obstacleTo(outgoing: OutgoingCall): Refused | undefined {
     const { store, timelines } = this.env
     // the call would only wait for its deadline, and end without naming the cause
-    const rivalry = outgoing.from === undefined ? timelines.problem ?? store.services?.rivalry() : undefined
+    const rivalry = outgoing.from === undefined ? timelines.rules.problem ?? store.services?.rivalry() : undefined
     if (rivalry !== undefined) return new Refused({ reason: "Unreachable", detail: rivalry })
     const overload = outgoing.isVerdict ? undefined : this.overloadFor(outgoing)
     return overload === undefined ? undefined : new Refused({ reason: "Overloaded", detail: overload })
@@ -296,7 +296,7 @@ export class Caller {
 
   /** A call that has left waits a little longer on a refused server, because a failover may still bring its outcome. */
   private rivalryFor({ from, isSent }: Waiting): Refused | undefined {
-    const { hasMadeWay, problem } = this.env.timelines
+    const { hasMadeWay, problem } = this.env.timelines.rules
     if (problem === undefined || from !== undefined || (isSent && !hasMadeWay)) return undefined
     return new Refused({ reason: "Unreachable", detail: problem })
   }

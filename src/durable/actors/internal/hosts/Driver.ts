@@ -184,7 +184,7 @@ export class Driver {
 
   private onView(reply: Protocol.StoreReply<V> & { readonly _tag: "View" }): void {
     const { env: { reads }, link: { failing }, peers: { isHost, others, sickness } } = this
-    this.env.timelines.onJoined()
+    this.env.timelines.rules.hasJoined = true
     if (this.state.isBeat) {
       const names = failing.map(({ epoch, partition, sequence }) => `${partition}/${epoch}/${sequence}`)
       // An idle host would look healthy to a failing one, although a table may be out of reach for both.

@@ -88,7 +88,7 @@ export class Peers {
     if (store.isExclusive === true) return false
     this.others = membership.others
     this.watched = new Map(this.others.map((host) => [host.id, this.watch(host, isBeat)]))
-    if (this.env.timelines.keepsApart) return false
+    if (this.env.timelines.rules.keepsApart) return false
     const directory = this.endpoint?.directory
     directory?.list(new Map(this.others.map((host) => [nodeOf(host.id), host.address])))
     // a caller without a replica also uses the channel of the store, and has a new name at each start
@@ -184,7 +184,7 @@ export class Peers {
   /** Why this host takes no actors, or whom this node cannot reach. */
   get problem(): string | undefined {
     const { cuts, isHost, isServing, missing, rank, sickness: { cause }, standby } = this
-    if (this.env.timelines.problem !== undefined) return this.env.timelines.problem
+    if (this.env.timelines.rules.problem !== undefined) return this.env.timelines.rules.problem
     if (this.inShutdown === "withdrawn") return "the node is stopping"
     if (isServing || !isHost || standby.cause !== undefined) {
       return cuts.length === 0 ? standby.cause : `this node has ${this.lackOf(cuts)}`

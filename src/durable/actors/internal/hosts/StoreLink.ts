@@ -202,8 +202,8 @@ export class StoreLink {
 
   /** A view of a server that may be a copy must not renew a lease. */
   private showTenant({ members, partitions }: View<V>, end: ReturnType<Tenant["beginRound"]>["end"]): void {
-    const { membership, tasks, tenant, timelines } = this.env
-    if (timelines.keepsApart || timelines.problem !== undefined || timelines.hasMadeWay) return
+    const { membership, tasks, tenant, timelines: { rules } } = this.env
+    if (rules.keepsApart || rules.problem !== undefined || rules.hasMadeWay) return
     tenant!.onHosts(membership.others.map(({ id }) => nodeOf(id)))
     tasks.guard(() => end({ routes: partitions, keys: members.map(([key]) => key) }))
   }

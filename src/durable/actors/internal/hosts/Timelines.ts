@@ -25,8 +25,7 @@ export class Timelines {
   endpoint: Endpoint<Message> | undefined = undefined
   /** Called before a promoted standby, which may lack confirmed commits, gets any commit of this node. */
   readonly onPromotion = new Set<() => void>()
-  private readonly rules: Guard
-  private identity = 0
+  readonly rules: Guard
   /** The server that the rules have judged last. */
   private server: Timeline | undefined = undefined
   private hasFailed = false
@@ -63,23 +62,9 @@ export class Timelines {
     }
   }
 
-  /** Why the node refuses calls. */
-  get problem(): string | undefined {
-    return this.rules.problem
-  }
-
-  /** True if the node has made way for so long that it gives up what it holds. */
-  get hasMadeWay(): boolean {
-    return this.rules.hasMadeWay
-  }
-
   /** Leaves the store to its other users, which follow a failover without a guard. */
   release(): void {
     this.bare.bindTo?.(undefined)
-  }
-
-  onJoined(): void {
-    this.rules.hasJoined = true
   }
 
   receive(from: NodeId, side: Side): void {
@@ -90,11 +75,6 @@ export class Timelines {
     return this.tasks.isStopped ? undefined : this.rules.answer(question)
   }
 
-  /** True while this host must neither take actors nor connect to the listed hosts. */
-  get keepsApart(): boolean {
-    return this.rules.keepsApart
-  }
-
   /** True while this host must take no actors from that one. Behind the fence it could not serve them. */
   awaits(node: NodeId): boolean {
     return this.rules.awaits(node) || this.rules.isFenced
@@ -102,7 +82,7 @@ export class Timelines {
 
   /** True if no message of the protocol may go to a node. It may come from a step that the node's server lacks. */
   withholds(node: NodeId): boolean {
-    return this.isSeparatedFrom(node) || this.keepsApart || this.rules.awaits(node)
+    return this.isSeparatedFrom(node) || this.rules.keepsApart || this.rules.awaits(node)
   }
 
   /** True if the protocol must not get the messages of a node, because they may come from another server. */
@@ -180,8 +160,7 @@ export class Timelines {
   }
 
   private observe(view: View<Uint8Array>, call: number, hasWritten: boolean): Effect.Effect<void> {
-    const { bare, problem, rules } = this
-    this.identity = identityIn(view)
+    const { bare, rules, rules: { problem } } = this
     this.hasFailed = false
     const sight = this.sightOf(view)
     if (this.server !== undefined && this.server.number !== sight?.own.number) this.onPromotion.forEach((f) => f())
@@ -198,9 +177,10 @@ export class Timelines {
 
   private sightOf(view: View<Uint8Array>): Sight | undefined {
     const found = this.bare.timelineOf?.(view)
+    const identity = identityIn(view)
     return found && {
-      own: { ...found, store: `${found.store}/${this.identity}` },
-      identity: this.identity,
+      own: { ...found, store: `${found.store}/${identity}` },
+      identity,
       addresses: () => hostsIn(view).flatMap(({ address, id }) => address ? [[nodeOf(id), address] as const] : []),
       notes: new Map(view.members.filter(([key]) => isNote(key)).map(([key, value]) => [key, numberOf(value)])),
       hosts: () => hostsIn(view).map(({ beat, id }) => [nodeOf(id), beat])
