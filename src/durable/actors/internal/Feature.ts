@@ -162,10 +162,12 @@ export interface Host {
   /** Returns true if this node has the type. Otherwise it tells the caller to wait for a host that has it. */
   requireType(epoch: Epoch, delivery: Delivery, type: string): boolean
   stop(actor: Actor): void
-  /** The stops that have not ended, the oldest first. */
-  readonly stops: { ofType(name: string): ReadonlySet<Stopping> }
-  /** Lets an actor wake although the finalizers of its last activation still run. Returns false if none do. */
-  abandonStop(actorKey: string): boolean
+  readonly stops: {
+    /** The stops that have not ended, the oldest first. */
+    ofType(name: string): ReadonlySet<Stopping>
+    /** Lets an actor wake although the finalizers of its last activation still run. Returns false if none do. */
+    leave(actorKey: string): boolean
+  }
   /** Adds to the memory that counts against `maxAwakeBytes`, or subtracts from it. */
   readonly onResize: (bytes: number) => void
 }

@@ -342,8 +342,7 @@ class Parts implements Node, Listener {
     for (const partition of driver.state.routes.keys()) driver.abort(partition)
     driver.leave()
     this.refuse(problem)
-    const ending = tasks.run(this.stop(true, problem.message))
-    if (ending !== undefined) tasks.abandon(ending)
+    tasks.abandon(tasks.run(this.stop(true, problem.message)))
   }
 
   /** Hands the partitions over, and waits for the attempts of jobs and the calls of this node, all within a deadline. */
@@ -398,8 +397,7 @@ class Parts implements Node, Listener {
   /** Stops without a handover. The other process with this name has the same row of members, and takes over. */
   readonly onDisplaced = (detail: string): void => {
     const { tasks } = this.env
-    const ending = tasks.run(this.end(detail))
-    if (ending !== undefined) tasks.abandon(ending)
+    tasks.abandon(tasks.run(this.end(detail)))
   }
 
   /** Stops at once, without a handover. */
@@ -407,7 +405,7 @@ class Parts implements Node, Listener {
     return Effect.gen({ self: this }, function*() {
       const { caller, hosting, env: { settings, tasks, tenant, waits } } = this
       const tenantEnd = tenant && tasks.run(tenant.end(false))
-      if (tenantEnd !== undefined) tasks.abandon(tenantEnd)
+      tasks.abandon(tenantEnd)
       caller.problem = new Refused({ reason: "Unreachable", detail })
       caller.expire()
       for (const partition of hosting.partitions.keys()) hosting.close(partition)

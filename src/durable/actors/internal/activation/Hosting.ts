@@ -254,10 +254,6 @@ export class Hosting<Features extends Record<string, Feature> = Record<string, F
     this.stops.stop(actor)
   }
 
-  abandonStop(key: string): boolean {
-    return this.stops.leave(key)
-  }
-
   // ---- Time
 
   /** Does what is due. Returns the milliseconds until something else is. */

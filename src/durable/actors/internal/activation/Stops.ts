@@ -68,7 +68,7 @@ export class Stops {
     }
     const leave = (): void => {
       stopped.isAbandoned = true
-      if (fiber !== undefined) tasks.abandon(fiber)
+      tasks.abandon(fiber)
       end()
     }
     this.all.set(key, { actor, leave })

@@ -190,7 +190,7 @@ export class Operations implements Feature {
     if (target !== "" && step?.id !== target) return answer(call, false)
     const interrupt = actor && interruptOf(actor.status)
     if (interrupt !== undefined) interrupt(`it was interrupted by ${by}`)
-    else if (!this.parts.host.abandonStop(key)) {
+    else if (!this.parts.host.stops.leave(key)) {
       return step
         ? conflict(call, `${step.description} runs no code of the application`)
         : answer(call, false)

@@ -64,8 +64,8 @@ export class Tasks {
   }
 
   /** A stop of the node does not wait for this fiber. */
-  abandon(fiber: AnyFiber): void {
-    this.fibers.delete(fiber)
+  abandon(fiber: AnyFiber | undefined): void {
+    if (fiber !== undefined) this.fibers.delete(fiber)
   }
 
   /** Calls a function in a later turn of the event loop, and outside of the async context of any request. */
