@@ -72,7 +72,7 @@ export const makeReplicated = <S extends ReadonlyRows, R>(
       isKnown = mismatch === undefined
       return mismatch ?? Effect.void
     })
-    const store = recorded !== undefined ? unchecked : after(check, unchecked)
+    const store: ActorStoreService = recorded !== undefined ? unchecked : after(check, () => isKnown, unchecked)
     yield* serve(store, () => isKnown)
     const replicas: Replicas = {
       status: replica.status,
@@ -154,18 +154,13 @@ const recordedIn = (replica: StoreReplica, partitions: number): Effect.Effect<nu
   }).pipe(Effect.mapError(failure))
 
 /** Runs a check before each call, until it has succeeded once. */
-const after = (check: Effect.Effect<void, ActorStoreError>, store: ActorStoreService): ActorStoreService => {
-  let isChecked = false
-  const checked = <A>(call: Effect.Effect<A, ActorStoreError>) =>
-    isChecked ? call : Effect.flatMap(check, () => {
-      isChecked = true
-      return call
-    })
+const after = (check: Effect.Effect<void, ActorStoreError>, hasPassed: () => boolean, store: ActorStoreService) => {
+  const checked = <A>(call: Effect.Effect<A, ActorStoreError>) => hasPassed() ? call : Effect.flatMap(check, () => call)
   return {
     ...store,
     coordinate: (writes, claims) => checked(store.coordinate(writes, claims)),
     commit: (batches, identity) => checked(store.commit(batches, identity)),
     get: (keys) => checked(store.get(keys)),
     scan: (ranges) => checked(store.scan(ranges))
-  }
+  } satisfies ActorStoreService
 }
