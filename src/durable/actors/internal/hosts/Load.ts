@@ -5,15 +5,11 @@
  * a share of its calls. The pages fit together, because the epoch fences all other writers.
  */
 import * as Effect from "effect/Effect"
-import type { Table } from "../../../../protocols/durable-actors/Rows.js"
+import type { Write } from "../../../../protocols/durable-actors/Rows.js"
 import { loadedTables } from "../../../../protocols/durable-actors/Types.js"
 import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
 
-interface Row {
-  readonly table: Table
-  readonly key: string
-  readonly value: Uint8Array
-}
+type Row = Write<Uint8Array> & { readonly value: Uint8Array }
 
 const tables = [...loadedTables, "jobs"] as const
 

@@ -1,7 +1,7 @@
 /** Lists what a paused store runs when it is resumed: all jobs, the reminders that are due or wait for a retry, and queue items. */
 import * as Effect from "effect/Effect"
 import type { DuePage } from "../../../../cluster/contract/actors/data.js"
-import { attachmentNamed, type ReadError } from "../attachments.js"
+import { attachmentNamed, type Paging, type ReadError } from "../attachments.js"
 import type { Node } from "../node.js"
 import type { Environment } from "../partition/Environment.js"
 import { retryOf } from "../reminders/retries.js"
@@ -12,7 +12,7 @@ import { messageIn, readable, type Row, tableOf } from "../stores/listings.js"
 import type { Range } from "../stores/types.js"
 import { reminderIn, storedIn } from "./describe.js"
 import { dueTasksOf } from "./dueTasks.js"
-import { allPartitions, cursorOf, keyAt, limitOf, type Paging } from "./pages.js"
+import { allPartitions, cursorOf, keyAt, limitOf } from "./pages.js"
 import { invalid, IsMasked } from "./values.js"
 
 type Kind = "job" | "reminder"

@@ -1,5 +1,6 @@
 /** What an operator does with the marks of keys: count them, and remove the old ones. */
 import * as Effect from "effect/Effect"
+import type { Input } from "../../../../cluster/contract/actors/api.js"
 import type { ExpiredMarks, MarkFigures } from "../../../../cluster/contract/actors/marks.js"
 import { countIn, growthOf, lastPlace, markCountKey } from "../keys/MarkCount.js"
 import type { ExpiredPage, ExpiryRequest } from "../keys/MarkUpkeep.js"
@@ -34,11 +35,7 @@ export const countMarks = ({ env }: Node): Effect.Effect<MarkFigures, ActorStore
     }
   )
 
-export interface ExpiryBatch {
-  readonly before: number
-  readonly undated?: boolean | undefined
-  readonly cursor?: string | undefined
-}
+export type ExpiryBatch = Input<"expireMarks">
 
 /** Takes the next batch. A cursor has a partition, and a place in it. */
 export const expireMarks = Effect.fnUntraced(function*(node: Node, batch: ExpiryBatch) {

@@ -5,6 +5,7 @@ import { Buffer } from "node:buffer"
 import type { ActorPage, DeadLetterPage, RowPage } from "../../../../cluster/contract/actors/data.js"
 import { dateIn } from "../../../../network/codec/values/json.js"
 import type { Table } from "../../../../protocols/durable-actors/Rows.js"
+import type { Paging } from "../attachments.js"
 import { orderOf } from "../calls/inspection.js"
 import { textOf } from "../errors.js"
 import * as queries from "../indexes/find.js"
@@ -29,11 +30,6 @@ import {
   typeNamed,
   withPayload
 } from "./values.js"
-
-export interface Paging {
-  readonly cursor?: string | undefined
-  readonly limit?: number | undefined
-}
 
 const maxLimit = 1_000
 
