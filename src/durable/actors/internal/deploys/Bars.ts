@@ -26,14 +26,11 @@ const maxBars = 32
 
 export const barOf = ({ formats, jobs }: Variant): string => prefix + hashed(JSON.stringify([formats, jobs]))
 
-const rowOf = (key: string, value?: number): Write<V> =>
-  value === undefined ? { table: "members", key, value } : note(key, value)
-
 /** Returns the writes that add bars. Their values are above all others, so they tell a new bar from an earlier one. */
 const writesOf = (keys: ReadonlyArray<string>, notes: Notes): ReadonlyArray<Write<V>> => {
   const earlier = [...notes].filter(([key]) => key.startsWith(prefix)).sort(([, a], [, b]) => b - a)
   const dropped = earlier.filter(([key]) => !keys.includes(key)).slice(maxBars - keys.length)
-  return [...keys.map((key) => rowOf(key, (earlier[0]?.[1] ?? 0) + 1)), ...dropped.map(([key]) => rowOf(key))]
+  return [...keys.map((key) => note(key, (earlier[0]?.[1] ?? 0) + 1)), ...dropped.map(([key]) => note(key, undefined))]
 }
 
 export class Bars {
@@ -97,14 +94,14 @@ export class Bars {
       }
       if (claims.length === 0) return
       yield* store.coordinate([], claims)
-      yield* Effect.tapError(recheck, () => store.coordinate(writes.map(({ key }) => rowOf(key, notes.get(key))), []))
+      yield* Effect.tapError(recheck, () => store.coordinate(writes.map(({ key }) => note(key, notes.get(key))), []))
     })
   }
 
   /** Deletes the bars of this release, which has been admitted again. */
   lift(env: Environment): Effect.Effect<void, Failure> {
     return Effect.gen({ self: this }, function*() {
-      const writes = [...this.own.keys()].filter((key) => this.earlier.has(key)).map((key) => rowOf(key))
+      const writes = [...this.own.keys()].filter((key) => this.earlier.has(key)).map((key) => note(key, undefined))
       if (writes.length > 0) {
         yield* this.viewUnlessBarred(env)
         yield* env.store.coordinate(writes, [])
