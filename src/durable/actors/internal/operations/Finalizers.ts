@@ -11,7 +11,7 @@ export class Finalizers implements Feature {
   start(actor: Actor): void {
     const { name } = actor.type
     const { size } = this.host.stops.ofType(name)
-    if (size < maxHanging || [...this.hanging(name, maxHanging)].length < maxHanging) return
+    if (size < maxHanging || this.hanging(name).take(maxHanging).toArray().length < maxHanging) return
     actor.fail(
       `${actor.name} cannot start at ${this.host.env.store.node}: the finalizers of ${maxHanging} actors of ${name} ` +
         "have not ended, and keep their memory. Its actors wake again when some have ended. " +
@@ -19,13 +19,12 @@ export class Finalizers implements Feature {
     )
   }
 
-  /** Returns the oldest stops of a type that have outlasted `warnAfter`. */
-  private *hanging(type: string, most = Infinity) {
+  /** Returns the stops of a type that have outlasted `warnAfter`, the oldest first. */
+  private *hanging(type: string) {
     const { env: { settings, tasks }, stops } = this.host
     const latest = tasks.now() - settings.warnAfter
-    let count = 0
     for (const stop of stops.ofType(type)) {
-      if (stop.since > latest || count++ >= most) return
+      if (stop.since > latest) return
       yield stop
     }
   }

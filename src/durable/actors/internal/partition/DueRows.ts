@@ -3,6 +3,7 @@
  * knows the earliest time in its part of a table, and then reads the rows that are due. Each group of cursors has an
  * equal share of the rate, and its own limit of unfinished rows.
  */
+import { rotate } from "effect/Array"
 import type { Page, Range } from "../stores/types.js"
 import type { Environment } from "./Environment.js"
 import type { Epoch } from "./Epoch.js"
@@ -157,16 +158,12 @@ export class DueRows {
 
   /** Divides the budget. If it has fewer rows than there are cursors, they take turns. */
   private read(groups: ReadonlyArray<ReadonlyArray<Cursor>>): void {
-    const rotate = <A>(
-      all: ReadonlyArray<A>,
-      by: number
-    ) => [...all.slice(by % all.length), ...all.slice(0, by % all.length)]
     const turn = this.turn++
     const reads: Array<Read> = []
     const share = Math.ceil(Math.floor(this.budget) / groups.length)
     let left = Math.floor(this.budget)
-    for (const cursors of rotate(groups, turn)) {
-      for (const [i, cursor] of rotate(cursors, Math.floor(turn / groups.length)).entries()) {
+    for (const cursors of rotate(groups, -turn)) {
+      for (const [i, cursor] of rotate(cursors, -Math.floor(turn / groups.length)).entries()) {
         const limit = Math.min(left, maxPageRows, Math.ceil((share - i) / cursors.length))
         // a cursor that has read nothing yet looks for its first row, which takes nothing from the budget
         if (limit < 1 && cursor.due > -Infinity) continue

@@ -122,10 +122,8 @@ export const trustedTypes = new WeakSet<Declared>()
 
 const known = new WeakMap<Declared, ActorType>()
 
-export const typeOf = (declared: Declared): ActorType => {
-  if (!known.has(declared)) known.set(declared, new ActorType(declared))
-  return known.get(declared)!
-}
+export const typeOf = (declared: Declared): ActorType =>
+  known.getOrInsertComputed(declared, (one) => new ActorType(one))
 
 export class ActorType {
   readonly name: string
