@@ -12,20 +12,13 @@ import { type Client, type Draft, lockRow, notePrefixes, recordRow } from "../ro
 import type { ActorType } from "../schemas/ActorType.js"
 import { isOfTask } from "../schemas/manifests.js"
 import * as listings from "../stores/listings.js"
-import { type ActorStoreError, type ActorStoreService, afterAllKeys, type Range } from "../stores/types.js"
-
-/** Returns the values of the rows in these ranges. Few partitions have any, so all share one call of the store. */
-const valuesIn = (store: ActorStoreService, ranges: ReadonlyArray<Range>): Stream.Stream<Uint8Array, ActorStoreError> =>
-  ranges.length === 0 ? Stream.empty : Stream.unwrap(Effect.map(store.scan(ranges), (pages) => {
-    const rest = pages.flatMap(({ hasMore, rows }, i) => hasMore ? [{ ...ranges[i]!, after: rows.at(-1)![0] }] : [])
-    const values = pages.flatMap(({ rows }) => rows.map(([, value]) => value))
-    return Stream.concat(Stream.fromIterable(values), Stream.suspend(() => valuesIn(store, rest)))
-  }))
+import { type ActorStoreError, type ActorStoreService, afterAllKeys } from "../stores/types.js"
 
 const notesOf = (store: ActorStoreService, after: string) => {
   const range = { table: "counters", after, before: after + afterAllKeys, limit: 16 } as const
   const ranges = Array.from({ length: store.partitions }, (_, partition) => ({ ...range, partition }))
-  return Stream.unwrap(Effect.map(store.coordinate([], []), () => valuesIn(store, ranges)))
+  const values = Stream.map(listings.rowsIn(store, ranges), ([, , value]) => value)
+  return Stream.unwrap(Effect.as(store.coordinate([], []), values))
 }
 
 const draftsOf = (store: ActorStoreService) =>

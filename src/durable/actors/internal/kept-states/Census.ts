@@ -1,7 +1,7 @@
 /** The number of kept states in one partition. It is not stored, so the owner counts the rows. */
 import type { Epoch } from "../partition/Epoch.js"
 import { keptPrefix } from "../rows/rowKeys.js"
-import { countRows } from "../runtime/Reads.js"
+import { countRows } from "../stores/listings.js"
 import { afterAllKeys } from "../stores/types.js"
 
 export class Census {

@@ -81,8 +81,8 @@ export class Suspects {
     const inherited = [...suspects.values()]
     const suspected = new Set(inherited.filter(({ status }) => status === "inherited").map(({ key }) => key))
     const after = (millis: number, f: () => void) =>
-      inherited.length === 0 ? undefined : epoch.run(Durations.sleep(millis), f)
-    const timer = after(markLifetimeMillis, () => {
+      inherited.length === 0 ? undefined : epoch.fork(Durations.sleep(millis), f)
+    after(markLifetimeMillis, () => {
       for (const suspect of inherited) {
         const { key, losses, status, timeouts } = suspect
         if (status === "inherited" && losses >= maxLosses) {
@@ -92,14 +92,12 @@ export class Suspects {
         } else if (status !== "queued") this.clear(suspect)
       }
     })
-    const early = after(8 * this.env.settings.lostAfter, () => {
+    after(8 * this.env.settings.lostAfter, () => {
       for (const suspect of inherited) {
         if (suspect.hasCome !== true && suspect.losses < maxLosses) this.clear(suspect)
       }
     })
     epoch.onClose.add(() => {
-      if (early !== undefined) interrupt(early)
-      if (timer !== undefined) interrupt(timer)
       const losses = new Map(inherited.map((one) => [one.key, one.losses]))
       const { settings, tasks } = this.env
       const alone = this.alone ?? this.trials.runsAlone

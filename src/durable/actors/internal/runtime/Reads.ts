@@ -55,23 +55,6 @@ export const allRows = (
     }
   })
 
-/** Counts the rows of a range, one page at a time. It stops when it has found `most`. */
-export const countRows = (
-  store: ActorStoreService,
-  range: Pick<Range, "after" | "before" | "partition" | "table">,
-  most: number
-): Effect.Effect<number, ActorStoreError> =>
-  Effect.gen(function*() {
-    let [count, after] = [0, range.after]
-    while (count < most) {
-      const { hasMore, rows }: Page = (yield* store.scan([{ ...range, after, limit: 1_000 }]))[0]!
-      count += rows.length
-      if (!hasMore || rows.length === 0) break
-      after = rows.at(-1)![0]
-    }
-    return count
-  })
-
 /** Returns how many rows like these the next call should read, so that they take about 4 MiB. */
 export const nextCount = (rows: ReadonlyArray<Uint8Array | null | undefined>): number =>
   Math.min(keysPerCall, Math.ceil(2 ** 22 / Math.max(1, ...rows.map((row) => row?.length ?? 0))))

@@ -27,6 +27,21 @@ const boundOf = (store: ActorStoreService, range: Range): Effect.Effect<string, 
     return page!.hasMore ? boundOf(store, { ...range, after }) : Effect.succeed(`${after} `)
   })
 
+/** Reads ranges page by page. Those that have further rows share each call of the store, whose rows form one chunk. */
+export const rowsIn = (store: Pick<ActorStoreService, "scan">, first: ReadonlyArray<Range>) =>
+  Stream.paginate(first, (ranges) =>
+    Effect.map(store.scan(ranges), (pages) => {
+      const all = pages.flatMap(({ rows }, i) => rows.map(([key, value]): Row => [ranges[i]!.partition, key, value]))
+      const rest = pages.flatMap(({ hasMore, rows }, i) =>
+        hasMore && rows.length > 0 ? [{ ...ranges[i]!, after: rows.at(-1)![0] }] : []
+      )
+      return [all, rest.length > 0 ? Option.some(rest) : Option.none()] as const
+    }))
+
+/** Counts the rows of a range. It stops when it has found more than `most`. */
+export const countRows = (store: ActorStoreService, range: Omit<Range, "limit">, most: number) =>
+  Stream.runCount(Stream.take(rowsIn(store, [{ ...range, limit: 1_000 }]), most + 1))
+
 /** With a `sample` it reads only that many rows of each partition. */
 export const rowsOf = (
   store: ActorStoreService,
@@ -112,25 +127,13 @@ export const contentsOf = (
         return head && { id, partition, prefix: generationPrefix(head.generation) }
       })
   )
-  const rows = Stream.flatMap(
-    owners,
-    ({ id, partition, prefix }) =>
-      Stream.paginate(
-        prefix,
-        (after) =>
-          Effect.map(
-            store.scan([{ table: "actors", partition, after, before: prefix + beyondAll, limit }]),
-            ([page]) => {
-              const found = page!.rows.flatMap(([, row]) => readable(() => records.collectionRow.decode(row)))
-              return [
-                found.map(({ bytes, format }): Owned => ({ id, state: { format, tag, bytes } })),
-                page!.hasMore && sample === undefined ? Option.some(page!.rows.at(-1)![0]) : Option.none()
-              ] as const
-            }
-          )
-      ),
-    { concurrency: sample === undefined ? 16 : 1 }
-  )
+  const rows = Stream.flatMap(owners, ({ id, partition, prefix }) => {
+    const all = rowsIn(store, [{ table: "actors", partition, after: prefix, before: prefix + beyondAll, limit }])
+    return expand(sample === undefined ? all : Stream.take(all, limit), ([, , row]) => {
+      const found = readable(() => records.collectionRow.decode(row))
+      return found.map(({ bytes, format }): Owned => ({ id, state: { format, tag, bytes } }))
+    })
+  }, { concurrency: sample === undefined ? 16 : 1 })
   return sample === undefined ? rows : Stream.take(rows, sample)
 }
 

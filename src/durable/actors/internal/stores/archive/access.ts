@@ -1,6 +1,5 @@
 /** What an export and an import do with a store: they find hosts, take all partitions, and read all rows. */
 import * as Effect from "effect/Effect"
-import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import { ActorArchiveError } from "../../../../../cluster/internal/backup/error.js"
@@ -13,6 +12,7 @@ import {
   type Write
 } from "../../../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../../../time/Durations.js"
+import { rowsIn } from "../listings.js"
 import type { ActorStoreError, ActorStoreService, Range } from "../types.js"
 
 export type Failure = ActorArchiveError | ActorStoreError
@@ -107,15 +107,11 @@ export const pagesOf = (
   store: Source,
   tables: ReadonlyArray<Table> = archivedTables
 ): Stream.Stream<Rows, ActorStoreError> => {
-  const pages = (first: Range) =>
-    Stream.paginate(first, (range) =>
-      Effect.map(persistently(store.scan([range])), ([page]) => {
-        const { hasMore, rows } = page!
-        const last = rows.at(-1)
-        if (last === undefined) return [[], Option.none()]
-        const found: Rows = { _tag: "Rows", table: range.table, partition: range.partition, rows }
-        return [[found], hasMore ? Option.some({ ...range, after: last[0] }) : Option.none()]
-      }))
+  const scan = (ranges: ReadonlyArray<Range>) => persistently(store.scan(ranges))
+  const pages = (range: Range) =>
+    Stream.map(Stream.chunks(rowsIn({ scan }, [range])), (all): Rows => (
+      { _tag: "Rows", table: range.table, partition: range.partition, rows: all.map(([, key, value]) => [key, value]) }
+    ))
   return Stream.flatMap(Stream.fromIterable(tables), (table) => {
     const ranges = Array.from(
       { length: table === "schemas" ? 1 : store.partitions },
@@ -123,7 +119,7 @@ export const pagesOf = (
     )
     // one call finds the partitions that have rows
     return Effect.map(
-      persistently(store.scan(ranges.map((range) => ({ ...range, limit: 1 })))),
+      scan(ranges.map((range) => ({ ...range, limit: 1 }))),
       (firsts) => ranges.filter((_, i) => firsts[i]!.rows.length > 0)
     ).pipe(Stream.fromIterableEffect, Stream.flatMap(pages))
   })
