@@ -335,8 +335,11 @@ it.live("a member repairs a page that a command needs just after the start", () 
     // too large for the step of the start, so the step after it executes this command
     yield* cluster.count("a", ...Array.from({ length: 3_000 }, () => "key 7"))
     // a start knows that everything before a change of the members is decided
-    yield* cluster.at("a").changeMembership([{ _tag: "Remove", id: NodeId.make("c") }])
+    const follower = (yield* cluster.at("a").status).leader === "c" ? "b" : "c"
+    yield* cluster.at("a").changeMembership([{ _tag: "Remove", id: NodeId.make(follower) }])
     yield* Effect.sleep(500)
+    // an image with that command would not need the page
+    assert.isFalse(cluster.pagesOf("a").some((name) => cluster.textOf("a", name).includes(valueOf("key 7", 3_001))))
     yield* cluster.kill("a")
     cluster.flip("a", page)
     yield* cluster.start("a")

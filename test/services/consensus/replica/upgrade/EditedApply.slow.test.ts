@@ -175,7 +175,9 @@ for (const [foundation, { members }] of Object.entries(foundations)) {
   for (const proposer of ["a", "c"]) {
     story(`only the member whose results differ stops, if ${proposer} proposes`, function*(nodes) {
       yield* deposited(nodes, (node) => charging(() => node === "c" ? 5 : 0), proposer)
-      expect(yield* nodes.stopped).toEqual({ c: expect.stringContaining("give other results than at") })
+      // on a shared log, a member may read the confirmation of a batch before it executes that batch
+      const others = foundation === "a shared log" ? "(at|when they were confirmed)" : "at"
+      expect(yield* nodes.stopped).toEqual({ c: expect.stringMatching(`give other results than ${others}`) })
       expect(yield* nodes.at("b").propose(100)).toBe(300)
       yield* nodes.restart("c", charging(() => 0))
       expect(yield* reading(nodes, "c")).toBe(300)
