@@ -22,7 +22,8 @@ const site = (marker = {}) => {
       committed: 0,
       inheritance: { notes: new Map(rows), isTakeover, isUnclean: true },
       onClose: new Set(),
-      run: (_, onExit) => void timers.push(onExit),
+      run: () => undefined,
+      fork: (_, onExit) => void timers.push(onExit),
       step: ({ onCommitted, writes = [] }) => {
         for (const { key, value } of writes) void (value === undefined ? rows.delete(key) : rows.set(key, value))
         onCommitted?.()
