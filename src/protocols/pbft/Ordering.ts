@@ -58,7 +58,9 @@ export const onRequest = <S, C, R>(
   const order: Order<C> = { origin: state.self, id, operation, signature: config.authenticator.sign(text) }
   const draft = copy(state)
   draft.waiting = [...state.waiting, { order, reply: undefined, answers: [], age: 0 }]
-  submit(config, draft, order, out)
+  // the others may go on in the view that this replica has left, for as long as its primary works
+  if (state.durable.leaving === undefined) submit(config, draft, order, out)
+  else broadcast(config, draft, { _tag: "Order", order }, out)
   keepPatience(config, draft, oldest(state.waiting), out)
   return draft
 }

@@ -19,6 +19,18 @@ it("a replica that lacks the state does not make the others execute its orders a
   expect(cluster.replies.map(({ reply }) => reply._tag)).toEqual(Array(4).fill("LeadershipLost"))
 })
 
+it("a replica that has left its view alone gets its orders executed without a timer", () => {
+  const cluster = new Cluster(names(4))
+  for (const place of [3, 2, 1]) cluster.request(place, { _tag: "OpenSession" })
+  cluster.settle(() => false)
+  for (const place of [3, 2, 1]) cluster.fire(place, "progress")
+  cluster.settle((_, to, { message }) => to === 3 && message._tag !== "ViewChange")
+  expect(cluster.places.map(({ state }) => state.durable.view)).toEqual([0, 0, 0, 1])
+  cluster.request(3, { _tag: "OpenSession" })
+  cluster.settle()
+  expect(cluster.at(0).executed).toBe(1)
+})
+
 it.each([8, 9])("a replica at the high watermark %i gets the checkpoint whose signatures it has missed", (window) => {
   const cluster = new Cluster(names(2), { window })
   for (let i = 0; i <= window; i++) {
