@@ -91,7 +91,8 @@ export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage =
       calls.add(end)
       // the call of a stream outlasts its handler of replies, while it waits for a read
       yield* Scope.addFinalizer(callerScope, forget)
-      if (!(yield* isShutdown)) return yield* storage.registerReplyHandler(message)
+      // Effect leaves the handler of a call that it has refused
+      if (!(yield* isShutdown)) return yield* Effect.raceFirst(storage.registerReplyHandler(message), ended.await)
       yield* skipReads
       return yield* new EntityNotAssignedToRunner({ address })
     })
