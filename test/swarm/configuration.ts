@@ -73,8 +73,8 @@ export interface Hardware extends DiskOptions {
 
 export const drawHardware = (draws: Draws, { tempo }: Configuration, allows: Allows): Hardware => ({
   maxMessageBytes: allows("small messages") ? draws.size(3_000, 8_192) : undefined,
-  // notes are never divided, and one note describes all releases that have the same Schemas
-  disks: allows("small frames") ? { maxFrameBytes: draws.size(allows("upgrade") ? 4_096 : 2_048, 8_192) } : {},
+  // Notes are never divided. That of Effect's cluster has 2.3 kB, and one describes all releases that have the same Schemas.
+  disks: allows("small frames") ? { maxFrameBytes: draws.size(allows("upgrade") ? 4_096 : 2_560, 8_192) } : {},
   maxSyncMillis: draws.size(1, tempo / 10),
   links: { delay: { _tag: "Uniform", min: 1, max: draws.size(1, tempo / 15) } },
   states: {
