@@ -94,4 +94,6 @@ export interface Loss {
   readonly field: string
   readonly value: number
   readonly collection?: string
+  /** True if the step may or may not have saved a copy. */
+  readonly isOptional?: true
 }

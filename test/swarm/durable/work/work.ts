@@ -204,7 +204,9 @@ class Trial {
       yield* this.insist(kind.begin(id))
       if (!task.isDoomed) return
 
-      yield* Effect.delay(this.insist(kind.end(id)), draws.size(20, 2_000))
+      const wasOpen = yield* Effect.delay(this.insist(kind.end(id)), draws.size(20, 2_000))
+      // an execution that has ended is not terminated, and a kill may still repeat its item
+      if (wasOpen === false && task.hasFinished) return
       tell(`${id} is terminated`)
       task.terminatedAt = now()
       if (task.hasFinished) return

@@ -123,9 +123,13 @@ export class Collections implements Part {
       perform: (context) => rowsIn(context, name).clear(),
       expect: ({ id }) => {
         for (const [key] of this.selected(name, {})) this.model.draft.delete(placeOf(name, key))
-        // it reads no row, and replaces the earlier removals of its step
+        // it reads no row, and replaces those removals of its step whose rows are not read yet
         const { draft } = this.run.losses
-        for (const [loss, by] of draft) if (loss.collection === name && by === id) draft.delete(loss)
+        for (const [loss, by] of Array.from(draft)) {
+          if (loss.collection !== name || by !== id) continue
+          draft.delete(loss)
+          draft.set({ ...loss, isOptional: true }, id)
+        }
       }
     }
   }

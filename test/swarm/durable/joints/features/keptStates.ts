@@ -33,7 +33,7 @@ export const judgeCopies = (run: Run, unseenAfter: (step: Step | undefined) => R
         )
         const steady = [...losses.after(first).keys()].filter((loss) => later.every((s) => losses.after(s).has(loss)))
         const copies = [...found].filter(({ id }) => id === actor)
-        for (const loss of [...steady, ...ofDeletions]) {
+        for (const loss of [...steady.filter(({ isOptional }) => !isOptional), ...ofDeletions]) {
           count("a lost value needs a copy")
           if (copies.some((copy) => holds(copy, loss))) continue
           const detail = `${actor} has lost ${JSON.stringify(loss)}, and has the copies ${copies.map((c) => c.json)}`
