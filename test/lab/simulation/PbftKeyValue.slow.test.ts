@@ -71,7 +71,7 @@ const found: {
   "B2-votes-unmatched": [1, "PreparedUnique"],
   "B3-one-answer": [2, "ClientCertificateSound"],
   "B4-new-view-believed": [13, "NewViewPreservesCommitted"],
-  "B5-claims-believed": [28, "NewViewPreservesCommitted"],
+  "B5-claims-believed": [27, "NewViewPreservesCommitted"],
   "B6-gaps": [1, "AnsweredAfterHeal"],
   // the patience is shorter than a view change, so a new view starts only if the patience grows
   "B9-patience-constant": [1, "AnsweredAfterHeal", { patience: 2 }],
