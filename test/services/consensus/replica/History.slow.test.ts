@@ -30,6 +30,16 @@ const undeclared = (network: Network.NetworkService): Network.NetworkService => 
   join: (options) => Effect.map(network.join(options), (endpoint) => ({ ...endpoint, peer: undefined }))
 })
 
+/** Like `undeclared`, but each peer declares no history, as a process does that has not read its data yet. */
+const restarted = (network: Network.NetworkService): Network.NetworkService => ({
+  ...network,
+  join: (options) =>
+    Effect.map(network.join(options), (endpoint) => ({
+      ...endpoint,
+      peer: options.channel === "synod/histories" ? () => ({ protocol: 0, declaration: "[]" }) : undefined
+    }))
+})
+
 /** One network. `start` gives a node a blank disk, unless it gets one. */
 const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0, comparesDisks = true) =>
   Effect.gen(function*() {
@@ -40,7 +50,7 @@ const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0,
     const links = comparesDisks ? whole : undeclared(whole)
     const logs: Array<string> = []
     const logger = Logger.layer([Logger.make(({ message }) => logs.push(String(message)))])
-    const start = (node: string, nodes: ReadonlyArray<string>, given?: Disk) =>
+    const start = (node: string, nodes: ReadonlyArray<string>, given?: Disk, view = links) =>
       Effect.gen(function*() {
         const data = given ?? (yield* disk)
         const scope = yield* Scope.make()
@@ -50,7 +60,7 @@ const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0,
             Layer.provide(algorithm({ node, nodes, joins: !nodes.includes(node), seed: ++seed })),
             Layer.provide([
               Layer.succeedContext(data),
-              Layer.succeed(Network.Network, links)
+              Layer.succeed(Network.Network, view)
             ]),
             Layer.provide(logger)
           ),
@@ -59,7 +69,7 @@ const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0,
         return { ...Context.get(built, KeyValue.KeyValue), data, stop: Scope.close(scope, Exit.void) }
       })
     const all = (nodes: ReadonlyArray<string>) => Effect.forEach(nodes, (node) => start(node, nodes))
-    return { all, logs, start, faults: Context.get(network, FaultInjection.FaultInjection) }
+    return { all, links, logs, start, faults: Context.get(network, FaultInjection.FaultInjection) }
   })
 
 type Store = KeyValue.KeyValueService
@@ -110,6 +120,20 @@ describe.each([["Raft", Raft.layer] as const, ...inSoak(["Multi-Paxos", MultiPax
         expect(yield* joined.get("x")).toEqual(Option.some("first"))
         yield* Effect.all([joined, ...others].map(({ stop }) => stop))
         expect(yield* (yield* start("a", ["a"], second.data)).get("x")).toEqual(Option.some("second"))
+      })))
+
+    it.effect("a node follows no message whose sender has restarted, because its history is unknown", () =>
+      going(Effect.gen(function*() {
+        const { all, links, start } = yield* world(algorithm, 0, false)
+        const twins = yield* all(abc)
+        yield* twins[0]!.put("x", "of the twin")
+        yield* Effect.all(twins.map(({ stop }) => stop))
+        const [a, , c] = yield* all(abc)
+        yield* Effect.andThen(a!.put("x", "right"), c!.stop)
+        const stranger = yield* start("c", abc, twins[2]!.data, restarted(links))
+        yield* Effect.sleep("10 seconds")
+        expect((yield* a!.replica.status).leader).toBeDefined()
+        expect((yield* stranger.replica.status).leader).toBeUndefined()
       })))
 
     it.effect.each([1, ...inSoak(2)])(

@@ -28,11 +28,17 @@ import { isUnchanged, withHistory } from "./history.js"
 
 type Log = Pick<StatusLog, "alarm" | "warn">
 
-/** Whether the sender of a message treats the receiver as a member. Side messages have no tag. */
-const isWork = (message: unknown): boolean => {
-  const { _tag } = message as { readonly _tag?: string } // no message is null
-  return _tag !== undefined && _tag !== "Hello" && _tag !== "Known" && _tag !== "Welcome"
+/** Side messages have no tag. */
+const tagOf = (message: unknown) => (message as { readonly _tag?: string })._tag // no message is null
+
+/** Whether only a node with data sends such a message. */
+const needsData = (message: unknown): boolean => {
+  const tag = tagOf(message)
+  return tag !== undefined && tag !== "Hello" && tag !== "Known"
 }
+
+/** Whether the sender of a message treats the receiver as a member. */
+const isWork = (message: unknown): boolean => needsData(message) && tagOf(message) !== "Welcome"
 
 const advice = "Keep the data folder, because it may have writes that the other cluster lacks. To make a node a " +
   "member of the other cluster, move its folder away, name the members of that cluster in its list of peers, and " +
@@ -67,7 +73,7 @@ export class Separation<P extends Vocabulary> {
     })
   }
 
-  /** Whether the message comes from another history. */
+  /** Whether the message may come from another history. */
   refuses(from: NodeId, message: unknown, state = this.host.protocolState()): boolean {
     if (from === this.settings.node) return false
     if (this.isAlone && state !== undefined && isWork(message)) {
@@ -79,6 +85,8 @@ export class Separation<P extends Vocabulary> {
         )
       }
     }
+    // a former process has sent it, whose history is no longer known
+    if (needsData(message) && this.declarations.isUndeclared(from)) return true
     if (!this.isForeign(from)) return false
     if (!isWork(message)) return true
     const voters = this.host.members().filter(({ role }) => role !== "learner").map(({ node }) => node)

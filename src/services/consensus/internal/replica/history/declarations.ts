@@ -27,6 +27,8 @@ export interface Declarations {
   readonly declare: (history: History | undefined) => void
   /** Returns `undefined` for a node that is blank, has not been met, or has data without a history. */
   readonly of: (node: NodeId) => History | undefined
+  /** Whether the present process of a node is blank, or has not read its data yet. */
+  readonly isUndeclared: (node: NodeId) => boolean
 }
 
 /** What a node has declared, by name. */
@@ -109,5 +111,6 @@ export const make = (
       else channel.own.set(machine, history)
       publish()
     },
-    of: (other) => channel.of(other, machine)
+    of: (other) => channel.of(other, machine),
+    isUndeclared: (other) => channel.entriesOf(other) instanceof Map && channel.of(other, machine) === undefined
   }))
