@@ -46,7 +46,7 @@ export class Client {
   }
 
   /** A node that has stopped, or whose release was refused, will never get an answer. */
-  private readonly hasStopped = (): boolean => this.node.caller.problem !== undefined
+  readonly hasStopped = (): boolean => this.node.caller.problem !== undefined
 
   /** Without a `patience` it repeats the call for as long as the node runs. */
   ask<Q extends Tagged & AnyRequest>(request: Q, patience: Patience = {}): Effect.Effect<Success<Q>> {

@@ -111,7 +111,9 @@ export const lineOf = (client: Client, epoch: Epoch, patience: Patience): JobLin
   return {
     ask: (request) => isLocal() ? offer(request, () => call(request)) : call(request),
     askHere: (request) => isLocal() ? offer(request, unanswered) : unanswered(),
-    awaitEntry: (event) => client.awaitEvent(event, ["entry"]),
+    // a compensation may keep its run alive after the node has stopped
+    awaitEntry: (event) =>
+      Effect.catchCauseIf(client.awaitEvent(event, ["entry"]), client.hasStopped, () => Effect.never),
     isCurrent: (run, length) => {
       const state = localState()
       return state?.run === run && state.length === length

@@ -273,7 +273,9 @@ export class Epoch {
   /** Like `run`, and the end of the epoch interrupts the fiber. */
   fork<A, E>(effect: Effect.Effect<A, E>, onExit: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
     let fiber: AnyFiber | undefined = undefined
-    const onClose = (): void => void (fiber && interrupt(fiber))
+    const onClose = (): void => {
+      if (fiber !== undefined) interrupt(fiber)
+    }
     this.onClose.add(onClose)
     return fiber = this.run(effect, (exit) => {
       this.onClose.delete(onClose)
