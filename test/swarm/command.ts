@@ -80,6 +80,8 @@ const search = async ({ coverage, json, range, settings, workers }: ReturnType<t
     onResult: (outcome) => {
       summary.add(outcome)
       for (const line of outcome.story) (json ? console.error : console.log)(line)
+      // a search can take hours, and the report comes at its end
+      if (outcome.violations.length > 0 && outcome.seed < range.to) console.error(`seed ${outcome.seed} has failed`)
     },
     isStopped: () => isStopped
   }))

@@ -56,7 +56,7 @@ export class Jobs extends Joints.Jobs {
     for (const [{ attempts, isGuarded, result }, { cancelledBy, startedBy }] of this.entriesOf(replay)) {
       if (cancelledBy === undefined || isGuarded || this.run.history.isDead(result)) continue
       const hadEnded = cancelledBy !== startedBy &&
-        attempts.some(({ end }) => end?.outcome === "success" && end.at <= cancelledBy.endedAt)
+        attempts.some(({ end }) => end?.outcome === "success" && end.at <= replay.appliedBy(cancelledBy))
       if (hadEnded || replay.successesOf(result, startedBy.id).length === 0) continue
       yield ["a cancelled job has no result", `step ${cancelledBy.id} has cancelled the job for ${describe(result)}`]
     }

@@ -28,6 +28,8 @@ export interface Order {
   hasFinished: boolean
   /** Whether a restore may have taken its work out of Synod's data. */
   mayBeForgotten: boolean
+  /** Whether a restore has lost one of its rows, so that its execution may wait for a signal for good. */
+  hasLostRow: boolean
 }
 
 /** What the application's database holds at one moment. */
@@ -66,6 +68,7 @@ const rules: Record<Restore, (order: Order, moments: Moments) => void> = {
     // the rows that were taken since the backup are lost
     const isLost = order.rows.some((row) => (!earlier.isCommitted || backup.rows.has(row)) && !latest.rows.has(row))
     if (isLost) order.arrivals.least = order.changes.least = 0
+    order.hasLostRow ||= isLost
     // so is an interruption, without which the work runs
     if (order.kind.workflow !== undefined && !order.kind.hasWork && order.isCommitted) order.changes.most = 1
     // work that the backup lacks begins anew, and no receipt knows it
@@ -108,7 +111,8 @@ export class Orders {
       changes: exactly(0),
       attempts: 0,
       hasFinished: false,
-      mayBeForgotten: false
+      mayBeForgotten: false,
+      hasLostRow: false
     }
     this.byId.set(order.id, order)
     return order

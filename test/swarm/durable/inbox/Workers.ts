@@ -8,7 +8,7 @@ import type { Faults } from "../Faults.js"
 import type { Finding } from "../Finding.js"
 import type { Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
-import { compensation, type Host, job, type Kind, kinds } from "./application.js"
+import { compensation, type Host, job, type Kind, kinds, signal } from "./application.js"
 import type { Connections } from "./Connections.js"
 import { countOf, describe, type Order, type Orders } from "./Orders.js"
 import { Receipts, type Watcher } from "./Receipts.js"
@@ -121,7 +121,8 @@ export class Workers implements Watcher {
   /** The receipts that must still go. */
   *leftovers(): Iterable<Finding> {
     for (const changes of this.receipts.stored) {
-      const isKept = changes.some((id) => this.orders.get(id).kind === compensation)
+      const isKept = changes.map((id) => this.orders.get(id))
+        .some(({ hasLostRow, kind }) => kind === compensation || (kind === signal && hasLostRow))
       if (!isKept) yield ["receipts are deleted", `that of ${changes.join(", ")} remains`]
     }
   }

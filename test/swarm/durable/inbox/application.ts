@@ -123,9 +123,11 @@ const compensated = ofWorkflow(
   (work) => Effect.andThen(Workflow.withCompensation(activityOf(Effect.void), () => work), Effect.fail("declined"))
 )
 
+const signalled = ofWorkflow("a signal", afterPayment, [pay])
+
 const workflows = [
   ofWorkflow("an activity", activityOf),
-  ofWorkflow("a signal", afterPayment, [pay]),
+  signalled,
   ofWorkflow("an item", (_, id) => DurableQueue.process(Tasks, { id })),
   compensated
 ]
@@ -152,6 +154,8 @@ export const job = ofLedger("a job", true)
 
 /** Its execution fails, and so keeps its receipt. */
 export const compensation = compensated.kind
+
+export const signal = signalled.kind
 
 export const kinds: ReadonlyArray<Kind> = [
   job,

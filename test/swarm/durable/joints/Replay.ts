@@ -128,6 +128,12 @@ export class Replay {
     return this.history.proofs.find((proof) => proof.step === step)?.at ?? Infinity
   }
 
+  /** The time by which a step has taken effect. After its handler has ended, it may still wait for room in the outbox. */
+  appliedBy(step: Step): number {
+    const next = this.stepsAt(step.plan.actor).find(({ id }) => id > step.id)
+    return Math.min(this.provenAt(step), next?.beganAt ?? Infinity)
+  }
+
   wasDeleted(actor: string, { last }: Pick<Window, "last">): boolean {
     return this.stepsAt(actor).some(({ id, outcome, plan }) => id <= last && plan.deletes && outcome === "success")
   }

@@ -84,10 +84,15 @@ export const hostOf = (options: DurableActors.Options, world: World, retries: Re
   }))
 
   const book = (order: string, entry: string) =>
-    Effect.orDie(Effect.flatMap(
-      DurableActor.ref(Ledger, order),
-      (ref) => DurableActor.execute(ref, new Book({ entry, stamp: world.stamp() }), { once: "book" })
-    ))
+    DurableActor.ref(Ledger, order).pipe(
+      Effect.flatMap((ref) => DurableActor.execute(ref, new Book({ entry, stamp: world.stamp() }), { once: "book" })),
+      // the application makes this defect, and the swarm forbids only those of Synod
+      Effect.catchIf(
+        (error) => error._tag === "Refused" && error.reason === "Full",
+        () => Effect.die("a planted defect")
+      ),
+      Effect.orDie
+    )
 
   /** All payments have one name, and a plain `Effect.retry` repeats them. */
   const ofPayroll = Payroll.toLayer(({ concurrency, id: order, people }) =>

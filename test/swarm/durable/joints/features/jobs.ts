@@ -275,8 +275,7 @@ export class Jobs implements Part {
     if (job.kind === "busy" && attempts.some(({ stoppedAt }) => stoppedAt > provenAt + 2 * tempo)) {
       return "a cancellation reaches an attempt at a former owner"
     }
-    // the cancellation has taken effect when the next step of the actor begins
-    const bound = Math.min(provenAt, next?.beganAt ?? Infinity)
+    const bound = replay.appliedBy(cancelledBy)
     const ends = attempts.filter(({ end }) => end !== undefined && end.at <= bound)
     const hadEnded = (job.isGuarded && ends.length >= maxAttempts) || ends.some(({ end }) => end?.outcome === "success")
     return replay.stepOf(job.result) !== undefined && !hadEnded ? "a cancelled job has no result" : undefined
