@@ -46,15 +46,14 @@ export class RunningWork {
 
   /** Waits for the work for at most `millis`, and cuts off what is left. It does not wait for the finalizers of that. */
   finish(millis: number): Effect.Effect<void> {
-    const wait = Effect.raceFirst(
-      Effect.interruptible(this.empty),
-      Effect.interruptible(Standstill.deadline(Math.max(0, millis)))
-    )
-    // the closing fiber may have been interrupted, so the race needs one of its own
-    const waited = this.all.size === 0 ? Effect.void : Effect.flatMap(Microtask.forkDetach(wait), Microtask.awaitFiber)
-    return Effect.map(waited, () => {
+    const atDeadline = Effect.map(Standstill.deadline(Math.max(0, millis)), () => {
       for (const running of this.all) running.cutOff()
     })
+    const wait = Effect.raceFirst(Effect.interruptible(this.empty), Effect.interruptible(atDeadline))
+    // the closing fiber may have been interrupted, so the race needs one of its own
+    return this.all.size === 0
+      ? Effect.void
+      : Effect.asVoid(Effect.flatMap(Microtask.forkDetach(wait), Microtask.awaitFiber))
   }
 }
 
