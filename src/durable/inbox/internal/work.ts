@@ -116,7 +116,8 @@ const ofActivity = (scene: Scene, origin: Origin | undefined): Running => {
   return {
     env,
     attempt: within ?? run,
-    work: Effect.succeed({ kind: "execution", id, incarnation }),
+    // a compensation outlives a run that is abandoned, because it cannot be interrupted
+    work: Effect.succeed(within === undefined && run.isAbandoned ? undefined : { kind: "execution", id, incarnation }),
     part: [name, history.renewals.get(name) ?? 0, isOwnPart ? origin!.part : earlierSuccesses(scene)],
     assertOwnPart: () => run.assertOwnName(within?.use, within),
     // a later run may have recorded a failure of this activity
@@ -147,7 +148,8 @@ export const runningIn = (fiber: AnyFiber): Running | undefined => {
   const scene = sceneOf(fiber)
   const origin = serviceOf(fiber, CurrentOrigin)
   if (scene !== undefined) {
-    return scene.within !== undefined || scene.run.isEnding ? ofActivity(scene, origin) : undefined
+    const { run, within } = scene
+    return within !== undefined || run.isEnding || run.isAbandoned ? ofActivity(scene, origin) : undefined
   }
   return origin?.job instanceof Attempt ? ofJob(origin.job) : undefined
 }
