@@ -38,8 +38,8 @@ const requireRoom = (
 const together = (checks: ReadonlyArray<Effect.Effect<void, Failure>>): Effect.Effect<void, Failure> =>
   Effect.all(checks, { concurrency: "unbounded", discard: true })
 
-/** A start makes dozens of calls. If it began anew after each failure, it would never end on a store that loses some. */
-const patient = (env: Environment): Environment => {
+/** Repeats each call of the store. A start that began anew after each failure would never end on a store that loses some. */
+export const patient = (env: Environment): Environment => {
   const store = env.reads.patient
   const formats = env.formats.on(store)
   return { ...env, store, formats, releases: env.releases.on(formats) }
