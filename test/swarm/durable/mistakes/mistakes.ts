@@ -15,6 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import * as DurableActor from "../../../../src/durable/actors/DurableActor.js"
+import { quarantined } from "../../../../src/durable/actors/internal/quarantine/Suspects.js"
 import * as ActorWorkflows from "../../../../src/durable/workflows/ActorWorkflows.js"
 import type { Process } from "../../../../src/lab/testing/internal/Process.js"
 import type { Draws } from "../../Draws.js"
@@ -43,6 +44,16 @@ export const rareEvents = [...events.map((event) => `mistakes: ${event}`), ...of
 
 /** In some seeds everything is so slow that keys and executions reach their default ages. */
 const slowTempo = 20 * minute
+
+/** Three kills in a row look like an execution that ends its process, so an operator must resume it. */
+const resumeQuarantined = Effect.flatMap(
+  ActorWorkflows.list({ status: "blocked" }),
+  ({ items }) =>
+    Effect.forEach(
+      items.filter(({ cause }) => cause?.includes(quarantined)),
+      ({ executionId, workflow }) => ActorWorkflows.resume(workflow, executionId)
+    )
+)
 
 export const mistakes = (draws: Draws, observations: Observations): Effect.Effect<void, never, Scope.Scope> =>
   underFaults("mistakes", draws, observations, (stage, cluster, faults) => new Trial(stage, cluster, faults), {
@@ -123,6 +134,7 @@ class Trial implements Load {
 
   readonly finish: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     if (this.stage.setting.tempo === slowTempo) yield* this.passDays
+    yield* this.insist(resumeQuarantined)
     for (const [law, judge] of this.judges) yield* this.stage.eventually(law, judge)
   })
 

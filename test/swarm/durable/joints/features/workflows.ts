@@ -28,7 +28,7 @@ import { Journal } from "../workflows/Journal.js"
 import { type Cut, judge, withoutLostResults } from "../workflows/judges.js"
 import { Ledger } from "../workflows/Ledger.js"
 import { losingAnswers, lostAnswer } from "../workflows/lostAnswers.js"
-import { familyOf, isFailure, type Program, Programs, worksOf } from "../workflows/Program.js"
+import { familyOf, isFailure, partsOf, type Program, Programs, worksOf } from "../workflows/Program.js"
 import { drawTuning, type Tuning } from "../workflows/tuning.js"
 
 /** How many executions a round may start, and after how many, with their children, a run starts no more. */
@@ -230,6 +230,15 @@ class Workflows implements Part {
     return [...this.lateCloses, ...store?.overflows.filter(({ partition }) => partition === own) ?? []]
   }
 
+  /** Returns the descendants in each `Effect.all` that has failed. They are interrupted, also if the body handles that. */
+  private besideFailuresOf(program: Program): ReadonlyArray<Program> {
+    const failures = this.journal.of(program).filter(({ kind, value }) => kind === "gets" && isFailure(value))
+    return partsOf(program.body)
+      .filter(({ kind, name }) => kind === "parallel" && failures.some(({ subject }) => subject === name))
+      .flatMap(partsOf)
+      .flatMap((part) => part.kind === "child" ? familyOf(part.program) : [])
+  }
+
   readonly judge = (replay: Replay): Iterable<Finding> =>
     [...this.results].flatMap(([program, result]) => {
       const { customers: { tooLate }, run, run: { stage: { count } } } = this
@@ -242,7 +251,7 @@ class Workflows implements Part {
       if (notes.some(({ kind }) => kind === "patches")) count("a patch applies")
       const taken = this.tuning.loss > 0 ? [] : this.taken
       const hasFailedAncestor = [...this.results].some(([other, outcome]) =>
-        other !== program && isFailure(outcome) && familyOf(other).includes(program)
+        other !== program && (isFailure(outcome) ? familyOf(other) : this.besideFailuresOf(other)).includes(program)
       )
       const cuts = this.cutsOf(program)
       return judge({ run, program, notes, result, hasFailedAncestor, tooLate, taken, cuts }, replay)
