@@ -273,6 +273,9 @@ export class Outage implements Load {
       // first attempts take turns, so a healthy task may wait for those that were added before it
       const untried = () => this.failing.find(({ attempts }) => attempts.length === 0)
       yield* eventually(law, Effect.sync(() => untried() && `task ${untried()!.id} has made no attempt`))
+      // a stop from the time of the faults waits for the attempts that hang
+      const stopping = () => this.cluster.names.find((name) => this.cluster.machine(name).status === "stopping")
+      yield* eventually("nodes stop", Effect.sync(() => stopping() && `${stopping()} is still stopping`))
       // the hosts that have returned take their partitions
       yield* Effect.sleep(16 * tempo)
 
