@@ -13,6 +13,8 @@ import type { Vocabulary } from "../../core/Protocol.js"
 import type { ActionModel } from "../model/ActionModel.js"
 import type { Property } from "../model/Property.js"
 import type { System, SystemModel } from "../model/SystemModel.js"
+import { withDurations } from "./internal/durations.js"
+import type { Audit } from "./internal/space/Audit.js"
 import { Check, Explored } from "./internal/search/exploration.js"
 import { ActionSpace } from "./internal/space/ActionSpace.js"
 import { Purity } from "./internal/space/Purity.js"
@@ -158,13 +160,14 @@ export const startSystem = <P extends Vocabulary, H>(
     reason: "only random runs and simulations can test it",
     untested: "needs runs"
   }))
-  return new Check(model, (audit) => {
+  const search = (audit: Audit) => {
     const plain = new SystemSpace(model, new Purity(settings.purity), audit)
     const { name, properties } = model
     return settings.symmetry === true
       ? new Reduced(reducedSystem(plain, model, settings), plain, name, properties, settings)
       : new Explored(plain, plain, name, properties, settings)
-  }, untested)
+  }
+  return new Check(model, search, untested, (verdict) => withDurations(model, verdict))
 }
 
 /** A search that visits one state of each orbit. */

@@ -4,13 +4,11 @@
  * A run of a system has two parts. First, messages arrive and timers fire in any order, with the faults that the model
  * allows. Then the faults end, messages are faster than timers, and the clients finish.
  *
- * Most runs begin where an earlier one has met a rare situation.
+ * Each run draws its own strategy. Most begin where an earlier one has met a rare situation.
  *
  * Guarantee: a violation is a run of the model, and it is shortened. One of a claim about whole runs ends in a fair loop,
  * as in `Checker`. Equal seeds give equal runs. Walks never show that a claim holds, and do not judge `sometimes` and
  * `ltl`.
- *
- * Source: swarm testing (Groce and others, ISSTA 2012).
  *
  * @since 0.1.0
  */
@@ -66,8 +64,16 @@ export interface WalkReport<S> extends Report<S> {
  * @category models
  */
 export interface Walking<S> {
-  /** Takes walks until one fails, `walks` were taken in all, or `isInterrupted` returns true. */
-  readonly run: (limits: { readonly walks?: number; readonly isInterrupted?: () => boolean }) => Coverage
+  /** Takes walks until one fails, `walks` or `steps` were taken in all, or `isInterrupted` returns true. */
+  readonly run: (
+    limits: { readonly walks?: number; readonly steps?: number; readonly isInterrupted?: () => boolean }
+  ) => Coverage
+  /**
+   * Returns the mean number of steps for each request so far, or 0 without requests.
+   *
+   * @internal
+   */
+  readonly stepsPerRequest: () => number
   /** Adds the result to the report of a search of the same model. A violation that the search has found stays. */
   readonly addTo: (report: Report<S>) => WalkReport<S>
 }
@@ -79,7 +85,7 @@ export interface Walking<S> {
  * @category checking
  */
 export const start = <S>(exploration: Exploration<S>, seed: number): Walking<S> => {
-  const { model } = checkOf(exploration)
+  const { model, review } = checkOf(exploration)
   // an exploration has one of the two kinds of models, and `S` is the type of its states
   const terrain = "actions" in model
     ? actionTerrain(model as ActionModel<{ readonly [name: string]: unknown }>)
@@ -92,12 +98,14 @@ export const start = <S>(exploration: Exploration<S>, seed: number): Walking<S> 
     return { walks: done, seed, steps, undecided, isFailed: finding !== undefined }
   }
   return {
-    run: ({ isInterrupted = () => false, walks = Infinity }) => {
-      while (finding === undefined && done < walks && !isInterrupted()) finding = walker.walk(done++)
+    run: ({ isInterrupted = () => false, steps = Infinity, walks = Infinity }) => {
+      const isOver = () => done >= walks || Math.max(done, walker.steps) >= steps || isInterrupted()
+      while (finding === undefined && !isOver()) finding = walker.walk(done++)
       return coverage()
     },
+    stepsPerRequest: () => walker.requests === 0 ? 0 : walker.steps / walker.requests,
     addTo: (report) => {
-      const found = finding !== undefined && "verdict" in finding ? finding.verdict : undefined
+      const found = finding !== undefined && "verdict" in finding ? review(finding.verdict) : undefined
       const properties = report.properties.map((own) =>
         own.name === found?.name && own.kind === found.kind && own.verdict !== "violated" ? found : own
       )
@@ -140,6 +148,29 @@ export const run = <S>(
   return walking.addTo(report.complete ? report : { ...report, end: "walks" })
 }
 
+/** The steps of random runs that go with each seed of a ready workload. */
+const stepsPerSeed = 10_000
+
+/**
+ * Takes the random runs that go with these seeds of `synod simulate` or `it.sim`. They are the first ones of
+ * `synod check --seed`.
+ *
+ * @internal
+ */
+export const ofSeeds = <S>(
+  exploration: Exploration<S>,
+  { from, isInterrupted = () => false, seeds }: {
+    readonly from: number
+    readonly seeds: number
+    readonly isInterrupted?: () => boolean
+  }
+): WalkReport<S> => {
+  const report = exploration.run({ maxStates: 1 })
+  const walking = start(exploration, from)
+  walking.run({ steps: seeds * stepsPerSeed, isInterrupted })
+  return walking.addTo(report)
+}
+
 const actionTerrain = <V extends { readonly [name: string]: unknown }>(model: ActionModel<V>): Terrain<V, Taken> => ({
   name: model.name,
   properties: model.properties,
@@ -163,9 +194,9 @@ const systemTerrain = <P extends Vocabulary, H>(given: SystemModel<P, H>): Terra
         save: () => pointOf(walk.save()),
         wander: (steps) => wander(walk, steps),
         repeat: (event) => walk.repeat(event),
-        settle: (owes) => {
+        settle: (owes, isBrief) => {
           walk.choice = choice.fork("calm") // the same for a shorter walk
-          return settle(walk, owes)
+          return settle(walk, owes, isBrief)
         }
       }
     }
@@ -179,6 +210,10 @@ const systemTerrain = <P extends Vocabulary, H>(given: SystemModel<P, H>): Terra
     describe,
     partsOf: ({ nodes }) => nodes.map(({ state }) => state),
     crashesOf: ({ used }) => used.crashes,
+    clients: {
+      of: (event) => event._tag === "Request" ? event.client : undefined,
+      give: (event, client) => event._tag === "Request" ? { ...event, client } : event
+    },
     search: (states) => {
       const keys = new Set(states.map(textOf))
       const locals = new Set(states.flatMap(({ nodes }) => nodes.map((node) => encode(node))))

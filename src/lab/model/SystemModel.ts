@@ -235,6 +235,12 @@ export interface SystemModel<P extends Vocabulary, H> {
    */
   readonly ending?: Ending | undefined
   /**
+   * That option of a ready workload. Random runs and simulations keep to it, and the exhaustive search does not.
+   *
+   * @since 0.10.0
+   */
+  readonly clockDrift?: number | undefined
+  /**
    * Saves states as other checkers do: request ids are unique in the cluster, and a node's messages to itself are like
    * all others. Running nodes can do more than that.
    *

@@ -38,6 +38,10 @@ export interface ModelScenario<P extends Vocabulary> extends Scenario<P> {
 const patience = 1_000
 const longestPause = 400
 
+/** A last client waits this long, and at most this often, while another one asks. A protocol may refuse requests that compete. */
+const turnMillis = 10
+const maxTurns = 50
+
 /**
  * Returns the scenario of a model.
  *
@@ -154,6 +158,8 @@ class Run<P extends Vocabulary, H> {
   isHealed = false
   /** By client. */
   readonly calls: Array<Call<P> | undefined> = []
+  /** The number of the model's last clients that wait for an answer. */
+  lastAskers = 0
   /** The replies of the current step. The history gets them after its messages and events, as in the checker. */
   private readonly replies: Array<{ readonly client: number; readonly reply: P["reply"] }> = []
   /** For each claim about whole runs: whether it is still open. */
@@ -166,6 +172,8 @@ class Run<P extends Vocabulary, H> {
   private substitute: string | undefined
   /** The history of the last judgement, unless a node has changed since. */
   private judged: { readonly history: H } | undefined
+  /** For each invariant, the last history with which it held. */
+  private readonly kept: Array<unknown>
   /** The Byzantine nodes. They are known when all nodes have started. */
   private liars: ReadonlyArray<NodeId> | undefined
   /** Whether the current predicate has read the state of one of them. */
@@ -180,6 +188,7 @@ class Run<P extends Vocabulary, H> {
   constructor(readonly model: SystemModel<P, H>, private readonly properties = model.properties) {
     this.history = model.history.initial
     this.open = properties.map(({ kind }) => kind === "eventually")
+    this.kept = properties.map(() => Symbol())
   }
 
   /** Whether a simulation can judge a claim: by its kind, and by what it reads of nodes that have not started. */
@@ -372,6 +381,7 @@ class Run<P extends Vocabulary, H> {
     const system = this.system(members)
     this.judged = this.isBehind ? undefined : { history: this.history }
     for (const [at, property] of this.properties.entries()) {
+      if (property.reads === "history" && property.kind === "always" && this.kept[at] === this.history) continue
       this.readsPast = false
       this.substitute = undefined
       const answer = this.answerOf(at, system, members)
@@ -385,7 +395,8 @@ class Run<P extends Vocabulary, H> {
         return { property: property.name, detail: `${answer}, in the state ${state}` }
       }
       if (property.kind !== "always") this.open[at] = answer
-      else if (answer) {
+      else if (!answer) this.kept[at] = this.history
+      else {
         const doubt = `, but it reads ${this.substitute}, which only the checker knows`
         const detail = this.detailOf(`is false${this.substitute === undefined ? "" : doubt}`, members)
         const why = explanationOf(property, system)
@@ -478,6 +489,7 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
   /** The pauses in the first half of the calm, and in the second. */
   private calmPauses = 0
   private closingPauses = 0
+  private turns = 0
 
   constructor(
     private readonly api: ClientApi<P>,
@@ -497,6 +509,7 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
     if (this.attempt === undefined) {
       if (api.isClosing() || (this.run.isHealed && this.run.model.ending !== undefined)) return
     } else if (!this.isDue(this.attempt)) return api.sleep(longestPause)
+    else if (this.run.lastAskers > 0 && this.turns++ < maxTurns) return api.sleep(turnMillis)
     if (!this.hasPaused && this.attempt === undefined) {
       this.hasPaused = true
       return api.sleep(1 + api.choose(longestPause, "pause"))
@@ -506,6 +519,7 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
     if (possible.length === 0) return api.sleep(longestPause)
     const ask = possible[api.choose(possible.length, "ask")]!
     this.ask = ask
+    if (this.attempt !== undefined) this.run.lastAskers++
     api.ask(ask.node, ask.request, this.run.isLiar(ask.node) ? 1 : patience)
   }
 
@@ -519,6 +533,7 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
   onReply(reply: P["reply"] | undefined): void {
     const { ask, client, index, run } = this
     if (ask === undefined) return
+    if (this.attempt !== undefined) run.lastAskers--
     if (reply === undefined || run.isLiar(ask.node)) {
       this.state = client.onLost(this.state, ask)
       run.lose(index)

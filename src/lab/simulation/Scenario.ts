@@ -195,7 +195,7 @@ export type Parameters = { readonly [name: string]: number | string }
 export interface Declared extends
   Pick<
     SystemModel<Vocabulary, unknown>,
-    "faults" | "network" | "partitions" | "inFlightAtCrash" | "durability" | "time" | "ending"
+    "faults" | "network" | "partitions" | "inFlightAtCrash" | "durability" | "time" | "ending" | "clockDrift"
   >
 {
   /** The nodes that run `Adversary.protocol`. */

@@ -31,10 +31,13 @@ const longestSharedMillis = 2_000
 /** A small model is searched completely within this time, and then each of its claims gets a verdict. */
 const headStartMillis = 1_500
 
+/** Random runs get this many times the time of a search that is too shallow for one request. */
+const shallowFactor = 10
+
 /** When a search ends, and whether it shares its time. */
 export interface Course {
   readonly endsAtViolation: boolean
-  /** The seed of the random runs that get half of the time. Without it, there are none. */
+  /** The seed of the random runs that get at least half of the time. Without it, there are none. */
   readonly seed: number | undefined
 }
 
@@ -116,9 +119,11 @@ export const explore = (
       // only random runs test the last requests of a workload, and a search that is out of memory leaves its time to them
       const hasUntested = searched.properties.some(({ untested }) => untested === "needs runs")
       const needsRuns = seed !== undefined && !isViolated(searched)
-        && (searched.end === "interrupted" || searched.end === "memory" || (searched.complete && hasUntested))
+        && (searched.end === "interrupted" || searched.end === "memory" || ((searched.complete || searched.end === "decided") && hasUntested))
       const began = now()
-      const share = searched.end === "interrupted" ? began - 2 * walkedMillis : turn
+      const searchedMillis = began - walkedMillis
+      const factor = searched.finishedDepth < subject.stepsPerRequest() ? shallowFactor : 1
+      const share = searched.end === "interrupted" ? factor * searchedMillis - walkedMillis : turn
       const report = needsRuns && !isEarly
         ? yield* refusing(() => subject.walk(seed, { isInterrupted: until(share) }))
         : searched

@@ -24,6 +24,8 @@ export interface Subject {
   readonly load: (checkpoint: Checkpoint) => void
   /** Takes random runs, or continues them. Returns the last report with what they have found. */
   readonly walk: (seed: number, limits: Parameters<Walks.Walking<unknown>["run"]>[0]) => Walks.WalkReport<unknown>
+  /** Returns the mean number of steps for each request in the random runs so far. */
+  readonly stepsPerRequest: () => number
   readonly share: (others: ReadonlyArray<() => Port>, sharing: Sharing) => Running<unknown>
   /** Returns the trace for a property in the last report, for display, or undefined if it has none. */
   readonly view: (property: number) => Trace | undefined
@@ -49,6 +51,7 @@ const subject = <S, R>(
       walking.run(limits)
       return last = walking.addTo(last!)
     },
+    stepsPerRequest: () => walking?.stepsPerRequest() ?? 0,
     share: (others, sharing) => {
       const running = CheckWorkers.explore(exploration, others, sharing)
       return { ...running, report: running.report.then((report) => last = report) }

@@ -20,24 +20,30 @@ const round = 10_000
 /** The microsecond of a round at which each kind of event happens. */
 const phases = { messages: 0, timers: 2_000, endOfBatch: 3_000, between: 5_000 } as const
 
-/** The faults that delay something, which synchronous time does not allow. */
-const noDelays: Partial<FaultPlan> = {
-  slowLink: 0,
-  partition: 0,
-  cutLink: 0,
+/** The faults that change the durations of timers. */
+const steadyClocks: Partial<FaultPlan> = {
   pause: 0,
   slowNode: 0,
   stall: 0,
-  slowDisk: 0,
   skew: 0,
   clockJump: 0,
+  burstClockJump: 0,
+  lateTimer: 0,
+  anyOrder: 0
+}
+
+/** The faults that delay something, which synchronous time does not allow. */
+const noDelays: Partial<FaultPlan> = {
+  ...steadyClocks,
+  slowLink: 0,
+  partition: 0,
+  cutLink: 0,
+  slowDisk: 0,
   burstHoldLink: 0,
   burstHoldCompeting: 0,
   burstHoldNode: 0,
   burstHoldBroadcast: 0,
-  burstHoldAnswers: 0,
-  burstClockJump: 0,
-  lateTimer: 0
+  burstHoldAnswers: 0
 }
 
 /** @internal */
@@ -88,6 +94,7 @@ export class Limits {
       ...plan,
       ...(kept("order")?.network.kind === "ordered" && { reorder: 0 }),
       ...(time?.kind === "partiallySynchronous" && { skew: 0 }),
+      ...(declared?.clockDrift !== undefined && steadyClocks),
       ...(this.keepsInFlight && { lostInCrash: 0 }),
       ...(this.isInRounds && noDelays)
     }

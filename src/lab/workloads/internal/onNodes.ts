@@ -1,18 +1,16 @@
 /**
  * Runs a ready workload on simulated nodes, each a `ProtocolNode` with the production driver, codecs and journal. It gets the faults
- * that the workload declares. In half of the seeds, messages and timers take any time while the faults last.
+ * that the workload declares.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
-import type { Choice } from "../../../core/Choice.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Millis, Outbox, Protocol, Vocabulary } from "../../../core/Protocol.js"
 import * as ProtocolNode from "../../../node/ProtocolNode.js"
 import { plainData } from "../../benchmark/internal/plainData.js"
-import { nameOf } from "../../model/Event.js"
 import { attemptsOf } from "../../model/internal/ending.js"
 import { hooksOf } from "../../model/internal/Hooks.js"
 import { explanationOf } from "../../model/Property.js"
@@ -34,11 +32,12 @@ export const onNodes = <P extends Vocabulary>(workload: Ready<P>): Effect.Effect
     const claims = new Claims(model)
     const cluster = yield* Nodes.make({ onEvent: ({ kind, node }) => kind === "kill" && claims.note(node, undefined) })
     const choice = cluster.choice.fork("workload")
-    const time = { isDisordered: choice.below(2, "order") === 0, longest: 1_000 }
+    const isSlow = choice.below(2, "order") === 0
+    let longest = 1_000
     const codecs = workload.codecs ?? { message: plainData, record: plainData, durable: plainData }
 
     const layerOf = (node: NodeId) => {
-      const protocol = timed(protocolOf(model, node), time, choice.fork("timers"))
+      const protocol = observingTimers(protocolOf(model, node), (millis) => longest = Math.max(longest, millis))
       const start = ProtocolNode.make({
         protocol,
         node,
@@ -76,12 +75,12 @@ export const onNodes = <P extends Vocabulary>(workload: Ready<P>): Effect.Effect
       })
 
     const isLossy = network.lossy && faults.drops === 0
-    const delay = { _tag: "Exponential", min: 0, mean: time.isDisordered ? 30 : 1 } as const
+    const delay = { _tag: "Exponential", min: 0, mean: isSlow ? 30 : 1 } as const
     yield* cluster.setLinks(nodes, nodes, {
       delay,
       loss: isLossy ? choice.below(3, "loss") / 20 : 0,
       duplication: network.kind === "set" ? 0.05 : 0,
-      reordering: network.kind === "ordered" ? undefined : { probability: 0.2, within: time.isDisordered ? 500 : 10 }
+      reordering: network.kind === "ordered" ? undefined : { probability: 0.2, within: isSlow ? 500 : 10 }
     })
     let kills = Math.min(faults.crashes, faults.restarts)
     const nemesis = cluster.nemesis({
@@ -102,13 +101,13 @@ export const onNodes = <P extends Vocabulary>(workload: Ready<P>): Effect.Effect
     const ends = Array.from({ length: faults.crashes - kills }, () => killForGood)
     yield* Effect.all([nemesis, ...regular, ...ends], { concurrency: "unbounded", discard: true })
     yield* cluster.setLinks(nodes, nodes, {})
-    time.isDisordered = false
 
     const now = () => [claims.history, [...running]] as const
     for (const { clients, patience } of attemptsOf(model.ending!, workload.clients.length, now)) {
-      const millis = patience(time.longest)
+      const millis = patience(longest)
       yield* Effect.sleep(millis)
-      yield* Effect.forEach(clients, (client) => runClient(client, millis, 1), { concurrency: "unbounded" })
+      // one after the other, because a protocol may refuse requests that compete
+      for (const client of clients) yield* runClient(client, millis, 1)
       claims.judge()
     }
     for (const { name, obstacle } of model.ending!.claims) {
@@ -167,13 +166,8 @@ class Claims {
   }
 }
 
-/** Returns the protocol with timers that take any time while `time.isDisordered`. It notes the longest delay in `time`. */
-const timed = (
-  protocol: Protocol<Vocabulary>,
-  time: { readonly isDisordered: boolean; longest: Millis },
-  choice: Choice
-): Protocol<Vocabulary> => {
-  const paces = new Map<string, Millis>()
+/** Returns the protocol, which also reports the longest delay of each timer that it sets. */
+const observingTimers = (protocol: Protocol<Vocabulary>, onDelay: (millis: Millis) => void): Protocol<Vocabulary> => {
   const wrap = (out: Outbox<Vocabulary>): Outbox<Vocabulary> => ({
     now: out.now,
     send: (to, message) => out.send(to, message),
@@ -183,13 +177,8 @@ const timed = (
     emit: (event) => out.emit(event),
     choose: (n, label) => out.choose(n, label),
     setTimer: (timer, min, max = min) => {
-      time.longest = Math.max(time.longest, max)
-      if (max <= 0 || !time.isDisordered) return out.setTimer(timer, min, max)
-      out.setTimer(
-        timer,
-        1,
-        paces.getOrInsertComputed(nameOf(timer), () => [100, 300, 1_000][choice.below(3, "pace")]!)
-      )
+      onDelay(max)
+      out.setTimer(timer, min, max)
     }
   })
   const { onDurable, onRequest, onTimer } = protocol

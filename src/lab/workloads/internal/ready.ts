@@ -21,6 +21,13 @@ interface Common<P extends Vocabulary, O>
   readonly nodes?: number | ReadonlyArray<string> | undefined
   /** How many crashes a run may have, and so on. Defaults to one crash and one restart. */
   readonly faults?: Partial<Pick<SystemModel.Used, "crashes" | "drops" | "duplicates" | "restarts">> | undefined
+  /**
+   * The largest difference between the speeds of two clocks, as a fraction: 0.01 is one percent. Timers then keep their durations,
+   * as a lease needs. Without it, a timer may fire at any moment. Messages and writes take any time in both cases.
+   *
+   * @since 0.10.0
+   */
+  readonly clockDrift?: number | undefined
   /** The number of clients. Defaults to 6. */
   readonly clients?: number | undefined
   /** The number of requests of each client. Defaults to 4. */
@@ -59,7 +66,7 @@ export interface Ready<P extends Vocabulary> extends SystemModel.SystemModel<P, 
 }
 
 const known = "protocol nodes network faults durability nodeBoundary properties clients requests operations request " +
-  "meaning codecs"
+  "meaning codecs clockDrift"
 
 export const make = <P extends Vocabulary, O>(kind: Kind, given: Options<P, O>): Ready<P> => {
   const unknown = Object.keys(given).find((name) => !known.split(" ").includes(name))
@@ -70,6 +77,10 @@ export const make = <P extends Vocabulary, O>(kind: Kind, given: Options<P, O>):
   const nodes = (typeof count === "number" ? [..."abcdefghijklmnopqrstuvwxyz"].slice(0, count) : count).map(NodeId.make)
   if (![clients, requests].every((number) => Number.isInteger(number) && number >= 1 && number <= 99)) {
     throw new RangeError("a workload has 1 to 99 `clients`, and each makes 1 to 99 `requests`")
+  }
+  const { clockDrift } = options
+  if (clockDrift !== undefined && !(Number.isFinite(clockDrift) && clockDrift >= 0)) {
+    throw new RangeError(`\`clockDrift\` must be a fraction such as 0.01, and is ${encode(clockDrift)}`)
   }
 
   const meaningOf = (reply: P["reply"], operation: Operation): ClientHistory.Meaning<unknown> => {
@@ -138,6 +149,7 @@ export const make = <P extends Vocabulary, O>(kind: Kind, given: Options<P, O>):
     faults: options.faults ?? { crashes: 1, restarts: 1 },
     durability: options.durability,
     nodeBoundary: options.nodeBoundary,
+    clockDrift,
     clients: regular,
     history: ClientHistory.record<P, Operation, unknown>({
       input: (made) => recordedAs(made)?.input as Operation | undefined ?? operationOf(made),

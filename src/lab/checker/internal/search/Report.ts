@@ -64,7 +64,7 @@ export interface Verdict<S> {
   readonly assumptions?: ReadonlyArray<string> | undefined
   /**
    * Why the trace may be impossible in reality, and how to find out: it relies on a duration that was rounded to whole
-   * ticks. Otherwise absent.
+   * ticks, or ignores the durations of a ready workload's timers. Otherwise absent.
    *
    * @since 0.8.0
    */

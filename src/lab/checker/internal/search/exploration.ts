@@ -302,11 +302,12 @@ export class Explored<S, R> implements Exploration<S> {
 export class Check<S, R> implements Exploration<S> {
   inside: Explored<S, R>
 
-  /** `untested` are the verdicts on the claims that a search cannot test. */
+  /** `untested` are the verdicts on the claims that a search cannot test. `review` sees all others before they are reported. */
   constructor(
     readonly model: object,
     readonly make: (audit: Audit) => Explored<S, R>,
-    private readonly untested: ReadonlyArray<Verdict<S>> = []
+    private readonly untested: ReadonlyArray<Verdict<S>> = [],
+    readonly review = (verdict: Verdict<S>) => verdict
   ) {
     this.inside = make(new Audit())
   }
@@ -314,7 +315,7 @@ export class Check<S, R> implements Exploration<S> {
   readonly run = (limits?: Limits): Report<S> => this.completed(this.attempt((inside) => inside.run(limits)))
 
   completed(report: Report<S>): Report<S> {
-    return { ...report, properties: [...report.properties, ...this.untested] }
+    return { ...report, properties: [...report.properties.map(this.review), ...this.untested] }
   }
 
   readonly progress = (): Progress => this.inside.progress()

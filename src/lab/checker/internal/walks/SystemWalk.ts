@@ -1,13 +1,14 @@
 /** A run of a system of nodes in progress: its states, and what a scheduler must remember besides. */
 import { encode } from "../../../../core/Canonical.js"
 import type { Choice } from "../../../../core/Choice.js"
+import type { NodeId } from "../../../../core/NodeId.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import type { Event } from "../../../model/Event.js"
 import * as Enabled from "../../../model/internal/Enabled.js"
 import * as Flight from "../../../model/internal/Flight.js"
 import { asksProgress } from "../../../model/internal/progress.js"
 import type { Delay } from "../../../model/internal/Steps.js"
-import * as Steps from "../../../model/internal/Steps.js"
+import { firstTimers, Overtaking, Timing } from "../../../model/internal/Timing.js"
 import { blocks } from "../../../model/Partition.js"
 import type { Envelope, System, SystemModel } from "../../../model/SystemModel.js"
 import { isInside } from "../../../model/Transitions.js"
@@ -33,16 +34,16 @@ export interface Progress<P extends Vocabulary, H> {
   readonly overdue: ReadonlyArray<Envelope<P["message"]>>
   /** For each node, how each of its timers was last set, by its encoding. */
   readonly delays: ReadonlyArray<ReadonlyMap<string, Delay<P>>>
+  /** Only a model with a `clockDrift` keeps the durations of its timers. */
+  readonly timing: Timing<P, H> | undefined
 }
 
 /** Returns the beginning of a run. */
 export const begun = <P extends Vocabulary, H>(model: SystemModel<P, H>, system: System<P, H>): Progress<P, H> => {
-  const delays = model.nodes.map((id) => {
-    const stepping = Steps.steppingOf(model, id)
-    const set = Steps.starts(stepping, Steps.unborn(stepping)).flatMap(({ delays = [] }) => delays)
-    return new Map(set.map((delay) => [encode(delay.timer), delay]))
-  })
-  return { system, events: [], fresh: system.network, overdue: [], delays }
+  const delays = model.nodes.map(() => new Map<string, Delay<P>>())
+  for (const delay of firstTimers(model)) delays[delay.slot]!.set(encode(delay.timer), delay)
+  const timing = model.clockDrift === undefined ? undefined : Timing.start(model, system)
+  return { system, events: [], fresh: system.network, overdue: [], delays, timing }
 }
 
 export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
@@ -51,8 +52,9 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
   readonly fresh: Array<Envelope<P["message"]>>
   readonly overdue: Array<Envelope<P["message"]>>
   readonly delays: ReadonlyArray<Map<string, Delay<P>>>
-  /** The node that has taken the last step. */
-  stepped: number | undefined
+  timing: Timing<P, H> | undefined
+  /** The last event, if it was a step of a node. */
+  last: Enabled.Transition<P, H>["step"]
   /** The number of steps that the model's boundary has prevented. */
   refused = 0
 
@@ -65,6 +67,7 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     private readonly onStep: (event: Event<P>, after: System<P, H>) => void
   ) {
     this.system = from.system
+    this.timing = from.timing
     this.events = [...from.events]
     this.fresh = [...from.fresh]
     this.overdue = [...from.overdue]
@@ -73,21 +76,22 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
 
   /** Returns a copy that later steps do not change. */
   save(): Progress<P, H> {
-    const { delays, events, fresh, overdue, system } = this
+    const { delays, events, fresh, overdue, system, timing } = this
     const copies = delays.map((one) => new Map(one))
-    return { system, events: [...events], fresh: [...fresh], overdue: [...overdue], delays: copies }
+    return { system, events: [...events], fresh: [...fresh], overdue: [...overdue], delays: copies, timing }
   }
 
-  /** Takes one of these steps. Returns false if the list is empty, or if the step would leave the boundary. */
+  /** Takes one of these steps. Returns false if the list is empty, or if the boundary or the clocks forbid the step. */
   take(transitions: Transitions<P, H>): boolean {
     const transition = pick(this.choice, transitions)
     if (transition === undefined) return false
     const { fresh } = this
     const { length } = fresh
     const after = transition.after((envelope) => fresh.push(envelope))
-    if (!isInside(this.model, after)) {
+    const timing = this.timing?.after(this.system, transition, after)
+    if (timing instanceof Overtaking || !isInside(this.model, after)) {
       fresh.length = length
-      this.refused++
+      if (!(timing instanceof Overtaking)) this.refused++
       return false
     }
     const { event, step } = transition
@@ -95,7 +99,8 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     if (event._tag === "Duplicate") fresh.push(event.envelope)
     if (event._tag === "Tick") fresh.splice(0, fresh.length, ...after.network) // it has changed each envelope
     this.system = after
-    this.stepped = step?.slot
+    this.timing = timing
+    this.last = step
     this.events.push(event)
     this.onStep(event, after)
     return true
@@ -153,12 +158,12 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
       && this.take(Enabled.faultsOf(this.model, this.system, at).filter(({ event }) => event._tag === fault))
   }
 
-  ask(client: number): boolean {
+  /** Lets a client make a request, at this node if it may ask there. */
+  ask(client: number, at?: NodeId): boolean {
     const { model, system } = this
-    const ask = pick(
-      this.choice,
-      Enabled.asksOf(model, system, client).filter(({ node }) => system.nodes[model.nodes.indexOf(node)]?.up)
-    )
+    const all = Enabled.asksOf(model, system, client)
+    const asks = all.some(({ node }) => node === at) ? all.filter(({ node }) => node === at) : all
+    const ask = pick(this.choice, asks.filter(({ node }) => system.nodes[model.nodes.indexOf(node)]?.up))
     return ask !== undefined && this.take(Enabled.ofRequest(model, system, client, ask))
   }
 

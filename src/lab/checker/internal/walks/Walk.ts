@@ -9,8 +9,8 @@ export interface Walk<S, E> {
   readonly wander: (steps: number) => void
   /** Takes this step of another walk, or a similar one. Does nothing if neither is possible. */
   readonly repeat: (event: E) => void
-  /** Goes on without faults. `owes` tells whether a claim about whole runs is still unmet. */
-  readonly settle: (owes: () => boolean) => Rest
+  /** Goes on without faults. `owes` tells whether a claim about whole runs is still unmet. A brief end tests only safety. */
+  readonly settle: (owes: () => boolean, isBrief: boolean) => Rest
   readonly save: () => Point<S, E>
 }
 

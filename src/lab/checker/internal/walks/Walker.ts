@@ -5,7 +5,7 @@ import type { Property } from "../../../model/Property.js"
 import type { Failure, Report, Step, Verdict } from "../search/Report.js"
 import { Archive, situationsOf } from "./Archive.js"
 import { Broken, Judge } from "./Judge.js"
-import { shrink } from "./shrink.js"
+import { type Clients, shrink } from "./shrink.js"
 import { pick, type Point, type Rest, type Walk } from "./Walk.js"
 
 /** What a walker needs of a model. */
@@ -18,6 +18,7 @@ export interface Terrain<S, E> {
   readonly partsOf: (state: S) => ReadonlyArray<unknown>
   /** Returns the number of crashes so far. A situation before a crash is worth keeping beside the same one after it. */
   readonly crashesOf?: (state: S) => number
+  readonly clients?: Clients<E>
   /** Searches only these states, exhaustively. That decides whether a run that is stuck in them is a fair one. */
   readonly search: (states: ReadonlyArray<S>) => Report<S>
 }
@@ -46,11 +47,18 @@ interface Run<S, E> {
 const lengths = [60, 120, 240, 240]
 const furtherLengths = [8, 16, 32]
 
+/** How much time without faults follows. */
+type Ending = "none" | "brief" | "whole"
+
+const ends: ReadonlyArray<Ending> = ["brief", "brief", "brief", "brief", "brief", "whole"]
+const furtherEnds: ReadonlyArray<Ending> = [...ends.slice(3), ...Array<Ending>(9).fill("none")]
+
 /** Runs that are stuck are examined at most this often among each power of two of them. Most are stuck alike. */
 const firstStuck = 4
 
 export class Walker<S, E> {
   steps = 0
+  requests = 0
   /** The number of runs at whose end a claim about whole runs was unmet, without proof that it stays so. */
   undecided = 0
   private stuck = 0
@@ -70,12 +78,12 @@ export class Walker<S, E> {
     const attempt = (script: ReadonlyArray<E>, judge: Judge<S>) => {
       const again = this.run(number, { start: first.start, point: first.start }, judge, (walk) => {
         for (const event of script) walk.repeat(event)
-        return true
+        return _tag === "Thrown" ? "none" : "whole"
       })
       return kindOf(again) === kindOf(first) ? again : undefined
     }
-    const { properties } = this.terrain
-    const short = shrink<E, Run<S, E>>(first, (script) => attempt(script, new Judge(properties, false)))
+    const { clients, properties } = this.terrain
+    const short = shrink<E, Run<S, E>>(first, (script) => attempt(script, new Judge(properties, false)), clients)
     return this.findingOf(attempt(short.script, new Judge(properties, true)) ?? short) ?? whole
   }
 
@@ -83,7 +91,7 @@ export class Walker<S, E> {
     return ++this.stuck % 2 ** Math.max(0, Math.floor(Math.log2(this.stuck / firstStuck))) === 0
   }
 
-  /** Takes random steps. The time without faults costs more than a short continuation, so most of these have none. */
+  /** Takes random steps. The time without faults can cost more than they do, so most runs have little of it. */
   private wander(number: number): Run<S, E> {
     const { archive, terrain: { partsOf, properties, starts } } = this
     const choice = this.choiceOf(number).fork("course")
@@ -92,9 +100,8 @@ export class Walker<S, E> {
     const judge = earlier?.judge!.copy() ?? new Judge(properties, false)
     return this.run(number, earlier ?? { start, point: start }, judge, (walk) => {
       walk.wander(pick(choice, earlier === undefined ? lengths : furtherLengths)!)
-      return earlier === undefined || choice.below(4, "walk") === 0
+      return pick(choice, earlier === undefined ? ends : furtherEnds)!
     }, (walk, before, after) => {
-      this.steps++
       let place: Place<S, E> | undefined
       const save = () => place ??= { start, point: walk.save(), judge: judge.copy() }
       for (const situation of situationsOf(partsOf(before), partsOf(after))) {
@@ -107,12 +114,12 @@ export class Walker<S, E> {
     return Choice.random(this.seed).fork(`walk ${number}`)
   }
 
-  /** Runs `withFaults`, and then the time without faults if that returns true. `onStep` sees the steps of the first. */
+  /** Runs `withFaults`, and then the time without faults that it returns. `onStep` sees the steps of the first. */
   private run(
     number: number,
     { point, start }: Place<S, E>,
     judge: Judge<S>,
-    withFaults: (walk: Walk<S, E>) => boolean,
+    withFaults: (walk: Walk<S, E>) => Ending,
     onStep?: (walk: Walk<S, E>, before: S, after: S) => void
   ): Run<S, E> {
     let { state } = point
@@ -120,14 +127,17 @@ export class Walker<S, E> {
     const walk = point.resume(this.choiceOf(number), (event, after) => {
       const before = state
       judge.step(before, () => this.terrain.describe(event), state = after)
-      if (script === undefined) onStep?.(walk, before, after)
+      if (onStep === undefined) return
+      this.steps++
+      if (this.terrain.clients?.of(event) !== undefined) this.requests++
+      if (script === undefined) onStep(walk, before, after)
     })
     const { events } = walk
     try {
       if (point === start) judge.step(undefined, () => "", state)
-      const settles = withFaults(walk)
+      const ending = withFaults(walk)
       script = [...events]
-      const end = settles ? walk.settle(judge.owes) : { _tag: "Done" as const }
+      const end = ending === "none" ? { _tag: "Done" as const } : walk.settle(judge.owes, ending === "brief")
       judge.finish(state)
       return { start, events, script, end }
     } catch (error) {

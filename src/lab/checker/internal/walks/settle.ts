@@ -18,13 +18,15 @@ const maxSteps = 20_000
 const clientDelays = 3
 const claimDelays = 12
 
-export const settle = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, owes: () => boolean): Rest => {
+/** If it `isBrief`, a workload makes only its first last request. That shows a lost write, and says nothing about progress. */
+export const settle = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, owes: () => boolean, isBrief: boolean): Rest => {
   const calm = new Calm(walk)
   const { ending } = walk.model
-  if (ending === undefined) calm.admit(0, walk.regular)
+  const regular = Array.from({ length: walk.regular }, (_, client) => client)
+  if (ending === undefined) calm.clients = calm.inTurn(regular)
   calm.wait((longest) => clientDelays * longest, () => calm.isAnswered() && !owes())
   if (owes()) {
-    calm.admit(0, walk.regular)
+    calm.clients = calm.inTurn(regular)
     const rest = calm.untilRepeated(owes)
     if (rest._tag !== "Done") return rest
   }
@@ -36,8 +38,13 @@ export const settle = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, owes: ()
   }
   for (const { clients, isFirst, patience } of attemptsOf(ending, walk.regular, now)) {
     if (!isFirst) calm.wait(patience, () => false)
-    calm.admit(clients[0]!, clients.at(-1)! + 1)
-    calm.wait(patience, () => calm.isAnswered())
+    // one after the other, because a protocol may refuse requests that compete
+    for (const client of calm.inTurn(clients)) {
+      calm.clients = [client]
+      if (isBrief) calm.requestsLeft = 1
+      calm.wait(patience, () => calm.isAnswered())
+      if (isBrief) return { _tag: "Done" }
+    }
   }
   for (const claim of ending.claims) {
     const obstacle = claim.obstacle(...now())
@@ -48,9 +55,11 @@ export const settle = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, owes: ()
 }
 
 class Calm<P extends Vocabulary, H> {
+  /** The clients that may ask. */
+  clients: ReadonlyArray<number> = []
+  requestsLeft = Infinity
   private now = 0
   private steps = 0
-  private clients: ReadonlyArray<number> = []
   /** When each timer is due. A timer that is set again has another `Delay`. */
   private readonly deadlines = new Map<Delay<P>, number>()
   private readonly refusedBefore: number
@@ -65,10 +74,10 @@ class Calm<P extends Vocabulary, H> {
     for (const envelope of walk.overdue.toReversed()) walk.fresh.unshift(envelope)
   }
 
-  /** Lets only these clients ask. */
-  admit(from: number, to: number): void {
+  /** Returns these clients in the order in which they ask. If there is one for each node, that of the slowest is last. */
+  inTurn(clients: ReadonlyArray<number>): ReadonlyArray<number> {
     const first = this.walk.model.nodes.indexOf(this.slowest!) + 1
-    this.clients = Array.from({ length: to - from }, (_, at) => from + (first + at) % (to - from))
+    return clients.map((_, at) => clients[(first + at) % clients.length]!)
   }
 
   isAnswered(): boolean {
@@ -132,7 +141,9 @@ class Calm<P extends Vocabulary, H> {
         if (endOfBatch.some((_, at) => walk.take(Enabled.ofTimer(model, system, slot, timers.length + at)))) return true
       }
     }
-    return this.clients.some((client) => walk.ask(client))
+    const hasAsked = this.requestsLeft > 0 && this.clients.some((client) => walk.ask(client))
+    if (hasAsked) this.requestsLeft--
+    return hasAsked
   }
 
   private takeOfWorld(tag: "Heal" | "Stabilise" | "Tick"): boolean {
