@@ -141,6 +141,32 @@ cases("a read of the clock is named", {
   "but not one of logs, spans, metrics, Schedules and timeouts": ["holds", doing(() => traced())]
 })
 
+const dated = /uses the calendar or a fixed date/
+
+cases("Temporal does not escape", {
+  "an instant": [reads, doing(() => Temporal.Now.instant())],
+  "a deadline": [
+    "violated",
+    handler((at) => {
+      const now = Temporal.Now.instant().epochMilliseconds
+      return at === 0 ? now : bad(now > at + 60_000)
+    })
+  ],
+  "a day": [dated, doing(() => Temporal.Now.plainDateISO().dayOfWeek)],
+  "the day of a Date": [dated, doing(() => new Date().toTemporalInstant().toZonedDateTimeISO("UTC").dayOfWeek)],
+  "a formatted day": [dated, doing(() => new Intl.DateTimeFormat("en").formatToParts(Temporal.Now.instant()))],
+  "a fixed date": [
+    dated,
+    given(Temporal.Instant.from("2031-05-01T00:00Z"), (end) => doing(() => Temporal.Now.instant().equals(end)))
+  ],
+  "a variable": [/holds Temporal.Now.instant/, given(Temporal.Now.instant, (now) => doing(() => now()))],
+  "a member": [reads, given({ now: Temporal.Now.instant }, (time) => doing(() => time.now()))],
+  "a layer": [
+    /layer of the services uses time/,
+    stub(Effect.sync(() => Effect.succeed(Temporal.Now.instant().epochMilliseconds)))
+  ]
+})
+
 const timed = { clock: ["1 minute"], ...sized({ maxClockJumps: 1 }, {}) } as const
 const stored = { clock: "stored" } as const
 const deadline: Body = (at) => at === 0 ? Date.now() : bad(Date.now() > at + 60_000)

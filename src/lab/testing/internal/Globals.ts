@@ -21,6 +21,7 @@ import { Crash } from "../../../node/internal/Incarnation.js"
 import { caught } from "../../../services/consensus/internal/replica/caught.js"
 import { nodeFileSystem } from "../../../storage/internal/FileSystem.js"
 import { replaceTimers } from "./nodeTimers.js"
+import { replaceNow } from "./temporal.js"
 import type { Cancellable } from "./Timers.js"
 
 /** The functions that a simulation provides instead of the process's own. */
@@ -404,12 +405,13 @@ export const shared = (make: () => ReadonlyArray<() => void>): () => () => void 
   }
 }
 
-/** Replaces only `Date`, until the returned function is called. */
+/** Replaces only `Date` and `Temporal.Now`, until the returned function is called. */
 export const borrowDate: () => () => void = shared(() => [
   replace(Date, "now", (real: () => number) => () => virtualTime() ?? real.call(Date)),
   replace(globalThis, "Date", dates),
   replace(nextMillisecond, "run", ahead),
-  replace(Date.prototype, "constructor", () => Date)
+  replace(Date.prototype, "constructor", () => Date),
+  ...replaceNow(replace, virtualTime)
 ])
 
 /** Replaces the globals until the returned function is called. */

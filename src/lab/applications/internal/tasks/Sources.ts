@@ -8,9 +8,11 @@ import crypto from "node:crypto"
 import fs from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import { Socket } from "node:net"
+import { types } from "node:util"
 import { defectsOf } from "../../../../fibers/Causes.js"
 import * as Clocks from "../../../../time/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
+import { readers, temporal } from "../../../testing/internal/temporal.js"
 import { type Application, startTime } from "../Application.js"
 import { isPassedOn, type OutsideService } from "../Outside.js"
 import { borrowForEffect, isReadOfEffect, withChance } from "./effectReads.js"
@@ -195,6 +197,7 @@ const members = (kind: Original["kind"], prefix: string, target: object, keys: s
 export const originals: ReadonlyMap<unknown, Original> = new Map([
   ...members("time", "Date.", Date, "now"),
   ...members("time", "", globalThis, "Date"),
+  ...temporal ? members("time", "Temporal.Now.", temporal.Now, Object.keys(readers).join(" ")) : [],
   ...members("time", "performance.", performance, "now"),
   ...members("time", "process.", process, "hrtime uptime"),
   ...members("chance", "Math.", Math, "random"),
@@ -226,11 +229,18 @@ const refuseFiles = ({ key, target }: Original) =>
 const calendar = Object.getOwnPropertyNames(Date.prototype)
   .filter((key) => /^[gs]et(UTC)?(FullYear|Month|Date|Day|Hours|Minutes)$|^to(Locale\w*|Date)String$/.test(key))
 
+/** An instant of `Temporal` has no fields of the calendar, and gets them only from these methods. */
+const calendarOfInstant = ["toZonedDateTimeISO", "toLocaleString"]
+
+/** The values of `Temporal` refuse a conversion to a number. */
+const millisOf = (time: unknown): number =>
+  Number(typeof time === "number" || types.isDate(time) ? time : Object(time).epochMilliseconds)
+
 const watchCalendar = (target: object, key: string) =>
   Globals.replace<Method>(target, key, (real) =>
     function(...args) {
       const world = Globals.current()
-      if (world instanceof Sources) world.onCalendar(Number(target === Date.prototype ? this : args[0]))
+      if (world instanceof Sources) world.onCalendar(millisOf(key === "formatToParts" ? args[0] : this))
       return real.apply(this, args)
     })
 
@@ -253,6 +263,7 @@ export const borrow = Globals.shared(() => {
     syncBuiltinESMExports,
     ...[...originals.values()].filter(({ kind }) => kind === "I/O").map(refuseFiles),
     ...calendar.map((key) => watchCalendar(Date.prototype, key)),
+    ...calendarOfInstant.flatMap((key) => temporal ? [watchCalendar(temporal.Instant.prototype, key)] : []),
     watchCalendar(Intl.DateTimeFormat.prototype, "formatToParts"),
     intercept(globalThis, "fetch", refuse),
     intercept(Socket.prototype, "connect", refuse),

@@ -7,6 +7,7 @@ import * as Ref from "effect/Ref"
 import { Buffer } from "node:buffer"
 import { inspect, types } from "node:util"
 import { shared } from "../../../testing/internal/Globals.js"
+import { isTemporalDate } from "../../../testing/internal/temporal.js"
 import { isOwnFile, shortPath } from "../tasks/Findings.js"
 import { originals } from "../tasks/Sources.js"
 import { Mirror, type Scope } from "./Mirror.js"
@@ -94,6 +95,8 @@ const datesIn = (value: unknown): ReadonlyArray<number> =>
     )
     : types.isDate(value) || (typeof value === "number" && value % 1_000 === 0)
     ? [Number(value)]
+    : !types.isProxy(value) && isTemporalDate(value)
+    ? datesIn(String(value))
     : [])
     .filter((millis) => millis > 1.7e12 && millis < 3e12) // from 2024 to 2064
 
