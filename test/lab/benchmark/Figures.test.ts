@@ -69,6 +69,45 @@ describe("an interruption", () => {
   })
 })
 
+describe("late and failed operations", () => {
+  const blip = (at: number) => ({ at, delay: 1, for: 10 })
+  /** 100 operations arrive each second. Those of the round have the numbers from 0, and those of the warm-up are negative. */
+  const withEach = (operation: (n: number) => Effect.Effect<unknown, unknown>, faults = [blip(500)]) => {
+    let calls = -101
+    return run(() => operation(calls++), { load: { rate: 100 }, duration: 4_000, faults })
+  }
+  const usual = Effect.sleep(10)
+  const isHit = (n: number) => n >= 60 && n <= 180 && n % 3 === 0
+
+  it("show an outage of a third, while the others succeed", async () => {
+    const report = await withEach((n) => isHit(n) ? Effect.sleep(10 * (200 - n)) : usual)
+    expect(notesOf(report)).toEqual([expect.stringMatching(/, 41 operations late or failing during 1,400 ms$/)])
+  })
+
+  it("count the time between errors that come at once, but not a second without any", async () => {
+    const { cases } = await withEach((n) => isHit(n) || n === 350 ? Effect.fail("down") : usual)
+    expect(cases[0]!.interruptions).toMatchObject([{ degradedOperations: 42, degradedMillis: 1_200 }])
+  })
+
+  it("belong to the last fault before them", async () => {
+    const faults = [blip(300), blip(500), blip(3_000)]
+    const { cases } = await withEach((n) => isHit(n) || n === 10 ? Effect.fail("down") : usual, faults)
+    expect(cases[0]!.interruptions.map(({ degradedOperations }) => degradedOperations)).toEqual([0, 41, 0])
+  })
+
+  it("include those that a kill ends at once", async () => {
+    const faults = [blip(100), { at: 2_005, kill: "a" }]
+    const { failed, interruptions } = await only(() => usual, { load: { inFlight: 4 }, duration: 3_000, faults })
+    expect(failed).toBeGreaterThan(0)
+    expect(interruptions.map(({ degradedOperations }) => degradedOperations)).toEqual([0, failed])
+  })
+
+  it.each([0, 1_000])("are not those that were as slow before a fault at %i ms", async (at) => {
+    const report = await withEach((n) => n % 10 === 0 ? Effect.sleep(300) : usual, [blip(at)])
+    expect(notesOf(report)).toEqual([expect.not.stringContaining("late")])
+  })
+})
+
 it("a timeout has one note", async () => {
   let calls = 0
   const report = await run(() => ++calls % 2 === 0 ? Effect.never : Effect.sleep(10), { timeout: 500 })

@@ -66,8 +66,43 @@ export class Totals {
 const maxSamples = 100
 const leastSampleMillis = 50
 
-/** A result is overdue after twice the last latency, and at least after this time. */
+/** A result is overdue after twice the expected latency, and at least after this time. */
 const leastOverdueMillis = 50
+
+const overdueAfter = (expectedMillis: number): number => Math.max(leastOverdueMillis, 2 * expectedMillis)
+
+/** A shorter pause does not end a stretch, because operations that fail at once fill no time. */
+const leastPauseMillis = 1_000
+
+/** The operations that a fault has made late or fail, and the stretches of time in which they were open. */
+class Degradation {
+  operations = 0
+  private readonly stretches: Array<{ readonly from: number; readonly until: number }> = []
+
+  get millis(): number {
+    return this.stretches.reduce((sum, { from, until }) => sum + until - from, 0)
+  }
+
+  /** Operations come in the order of their ends. */
+  add(since: number, until: number): void {
+    const { stretches } = this
+    let from = since
+    while (from - (stretches.at(-1)?.until ?? -Infinity) < leastPauseMillis) {
+      from = Math.min(from, stretches.pop()!.from)
+    }
+    stretches.push({ from, until })
+    this.operations++
+  }
+}
+
+interface Fault {
+  text: string
+  readonly at: number
+  until?: number
+  /** The longest gap. */
+  longest: number
+  readonly degradation: Degradation
+}
 
 /** The course of one round. Times count from its start. Operations have numbers, in the order in which they began. */
 export class Timeline {
@@ -88,12 +123,17 @@ export class Timeline {
   private lastFailed = -1
   /** The start of the present gap: a time without a right result, in which operations are open or failing. */
   private gapSince: number | undefined
-  private readonly faults: Array<{ text: string; at: number; until?: number; longest: number }> = []
+  private readonly faults: Array<Fault> = []
+  private readonly beforeFaults: Latencies
+  /** A longer operation is late. The first fault sets it. */
+  private lateMillis = Infinity
 
-  constructor(private readonly durationMillis: number, time: Time) {
+  /** `warmMillis` is the expected latency if a fault comes before the first result. */
+  constructor(private readonly durationMillis: number, time: Time, private readonly warmMillis = 0) {
     this.sampleCount = Math.min(maxSamples, Math.ceil(durationMillis / leastSampleMillis))
     this.sampleMillis = durationMillis / this.sampleCount
     this.latencies = new Latencies(time)
+    this.beforeFaults = new Latencies(time)
   }
 
   /** Returns the number of the operation. */
@@ -110,14 +150,17 @@ export class Timeline {
       this.resultsInTime++
       this.latencies.add(latencyMillis)
     }
+    if (this.faults.length === 0) this.beforeFaults.add(latencyMillis)
+    if (latencyMillis > this.lateMillis) this.degrade(at - latencyMillis, at)
     this.measureGap(at)
     this.gapSince = this.open > 0 ? at : undefined
     this.lastLatency = latencyMillis
     this.lastRight = Math.max(this.lastRight, operation)
   }
 
-  addError(operation: number, at: number): void {
+  addError(operation: number, at: number, latencyMillis: number): void {
     this.end(at)
+    this.degrade(at - latencyMillis, at)
     this.errors++
     this.lastFailed = Math.max(this.lastFailed, operation)
   }
@@ -134,25 +177,26 @@ export class Timeline {
     return "rate" in load ? Math.min(rate, load.rate) : rate
   }
 
-  /** Returns a function that takes the time at which the fault has ended. */
-  addFault(at: number, text: string): (until: number) => void {
-    const fault: Timeline["faults"][number] = { text, at, longest: 0 }
+  /** The caller fills in the text of the fault, and its end. */
+  addFault(at: number): Pick<Fault, "text" | "until"> {
+    this.lateMillis = overdueAfter(this.beforeFaults.summary()?.p99 ?? this.warmMillis)
+    const fault: Fault = { text: "", at, longest: 0, degradation: new Degradation() }
     this.faults.push(fault)
-    return (until) => {
-      if (until < this.durationMillis) fault.until = until
-    }
+    return fault
   }
 
   finish(): Pick<Case, "interruptions" | "samples"> {
     this.closeSamples(Infinity)
     const isDown = this.lastFailed > this.lastRight
     if (isDown) this.measureGap(this.durationMillis)
-    const downFrom = this.culprits()[0]?.at ?? 0
+    const downFrom = this.culpritsOfGap()[0]?.at ?? 0
     const interruptions = this.faults.map((fault): Interruption => ({
       fault: fault.text,
       atMillis: fault.at,
       untilMillis: fault.until,
       interruptedMillis: fault.longest,
+      degradedOperations: fault.degradation.operations,
+      degradedMillis: fault.degradation.millis,
       isUnrecovered: isDown && fault.at >= downFrom
     }))
     return { samples: this.samples, interruptions }
@@ -165,21 +209,28 @@ export class Timeline {
     this.lastEndAt = at
   }
 
+  private degrade(since: number, until: number): void {
+    for (const { at, degradation } of this.culprits(since, this.lateMillis)) degradation.add(Math.max(since, at), until)
+  }
+
   private measureGap(until: number): void {
     const millis = until - (this.gapSince ?? until)
-    for (const fault of this.culprits()) fault.longest = Math.max(fault.longest, millis)
+    for (const fault of this.culpritsOfGap()) fault.longest = Math.max(fault.longest, millis)
+  }
+
+  private culpritsOfGap(): ReadonlyArray<Fault> {
+    return this.culprits(this.gapSince ?? this.lastEndAt, overdueAfter(this.lastLatency))
   }
 
   /**
-   * Returns the faults to which the present gap belongs: those in it that came before a result was overdue, or else the
-   * last one before it, or else the first one in it.
+   * Returns the faults to which a wait belongs: those in it that came before a result was overdue, or else the last one
+   * before it, or else the first one in it.
    */
-  private culprits(): Timeline["faults"] {
-    const { faults, gapSince = this.lastEndAt } = this
-    const overdueAt = gapSince + Math.max(leastOverdueMillis, 2 * this.lastLatency)
-    const early = faults.filter(({ at }) => at >= gapSince && at <= overdueAt)
+  private culprits(since: number, overdueMillis: number): ReadonlyArray<Fault> {
+    const { faults } = this
+    const early = faults.filter(({ at }) => at >= since && at <= since + overdueMillis)
     if (early.length > 0) return early
-    const one = faults.findLast(({ at }) => at < gapSince) ?? faults[0]
+    const one = faults.findLast(({ at }) => at < since) ?? faults[0]
     return faults.filter(({ at }) => at === one?.at)
   }
 

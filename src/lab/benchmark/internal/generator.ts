@@ -24,6 +24,8 @@ export interface System {
   readonly variant: Variant
   readonly target: Target
   next: number
+  /** The 99th percentile of the latencies in its last warm-up. */
+  warmMillis?: number | undefined
 }
 
 /** How an operation has ended. It is `Done` only if its result is right. */
@@ -140,7 +142,7 @@ class Generator {
       else {
         this.limit = `it allows only ${maxInFlight} operations in flight`
         totals.addError("failed", `not begun, because ${maxInFlight} operations were in flight`)
-        timeline.addError(timeline.begin(now), now)
+        timeline.addError(timeline.begin(now), now, 0)
       }
     }
   }
@@ -189,7 +191,7 @@ class Generator {
       } else {
         if (end._tag === "Failed") totals.addError("failed", end.message, end.fields)
         else totals.addError("timedOut", end.message)
-        timeline.addError(operation, now)
+        timeline.addError(operation, now, now - since)
       }
       next(end)
       if (!this.isSending) this.endIfIdle()

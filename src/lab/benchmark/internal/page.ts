@@ -22,7 +22,7 @@ body { font: 15px/1.5 system-ui, sans-serif; color: #1f2328; max-width: 900px; m
 table { border-collapse: collapse; font-variant-numeric: tabular-nums }
 th, td { padding: .3em .7em; text-align: right; border-bottom: 1px solid #d0d7de }
 figure { margin: 1em 0 } figcaption span { margin-left: 1.2em } li { overflow-wrap: anywhere }
-svg { width: 100%; font-size: 12px }`
+svg { width: 100%; overflow: visible; font-size: 12px }`
 
 const colours = ["#0969da", "#bc4c00", "#1a7f37", "#8250df", "#bf3989", "#57606a"]
 const faultColour = "#cf222e"
@@ -106,7 +106,7 @@ const draw = ({ faults = [], lines, title, xTitle }: Chart): string => {
   const marks = faults.map((fault, index) => {
     const from = x(fault.atMillis / 1_000)
     const width = x((fault.untilMillis ?? Infinity) / 1_000) - from
-    const side = from > right - 300 ? { x: from - 5, "text-anchor": "end" } : { x: from + 5 }
+    const side = from > (left + right) / 2 ? { x: from - 5, "text-anchor": "end" } : { x: from + 5 }
     return element("rect", { x: from, y: top, width, height: bottom - top, fill: faultColour, opacity: "0.06" }) +
       element("path", { d: `M${from} ${top}V${bottom}`, stroke: faultColour }) +
       text("text", interruptionText(fault), { ...side, y: top + 13 + 15 * (index % 10), fill: faultColour })

@@ -28,6 +28,13 @@ export interface Interruption {
   readonly untilMillis: number | undefined
   /** The longest gap that began during or after this fault: operations were open or failing, and none succeeded. */
   readonly interruptedMillis: number
+  /**
+   * The operations that failed or were late after this fault and before the next. Late is more than 50 ms, and more than
+   * twice the 99th percentile before the first fault.
+   */
+  readonly degradedOperations: number
+  /** For how long such operations were open, even if others succeeded. Pauses of less than a second count too. */
+  readonly degradedMillis: number
   /** Whether the service went down with this fault or before it, and was still down at the end. */
   readonly isUnrecovered: boolean
 }

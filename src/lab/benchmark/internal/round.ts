@@ -37,6 +37,7 @@ export const warmUp = (
     const millis = Math.min(durationMillis, maxWarmUpMillis)
     const discarded = { totals: new Totals(time), timeline: new Timeline(millis, time) }
     yield* generate(system, { ...discarded, load, startedAt: performance.now(), durationMillis: millis })
+    system.warmMillis = discarded.totals.latencies.summary()?.p99
   })
 
 const untilServing = (system: System): Effect.Effect<void, RunError> =>
@@ -63,7 +64,7 @@ export const measure = (system: System, task: Task): Effect.Effect<Measured, Run
   Effect.gen(function*() {
     const { target, variant } = system
     const before = yield* target.usage
-    const timeline = new Timeline(task.durationMillis, task.totals.time)
+    const timeline = new Timeline(task.durationMillis, task.totals.time, system.warmMillis)
     const startedAt = performance.now()
     const now = () => performance.now() - startedAt
 
@@ -72,15 +73,17 @@ export const measure = (system: System, task: Task): Effect.Effect<Measured, Run
       Effect.gen(function*() {
         yield* Effect.sleep(fault.at)
         const at = now()
+        const record = timeline.addFault(at) // first, because a kill ends operations at once
         const { end, text } = yield* Effect.mapError(target.inject(fault), asRunError(variant.name))
-        const onEnd = timeline.addFault(at, text)
+        record.text = text
         const millis = fault.for === undefined ? Infinity : clampedMillis(fault.for)
         if (at + millis >= task.durationMillis) {
           lasting.push(end)
           return
         }
         yield* Effect.sleep(millis)
-        onEnd(now())
+        const until = now()
+        if (until < task.durationMillis) record.until = until
         yield* end
       }), { concurrency: "unbounded", discard: true })
     const load = generate(system, { ...task, startedAt, timeline })

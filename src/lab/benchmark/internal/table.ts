@@ -19,8 +19,15 @@ export const titleOf = ({ delayMillis = 0, name, place, seed }: Report): string 
 export const labelOf = ({ load, variant }: Case): string =>
   variant === "default" ? loadText(load) : `${variant}, ${loadText(load)}`
 
-export const interruptionText = ({ fault, interruptedMillis, isUnrecovered }: Interruption): string =>
-  `${fault}: interrupted for ${figure(interruptedMillis)} ms${isUnrecovered ? ", and down at the end" : ""}`
+export const interruptionText = (interruption: Interruption): string => {
+  const { degradedMillis, degradedOperations, fault, interruptedMillis, isUnrecovered } = interruption
+  const operations = `${figure(degradedOperations)} ${degradedOperations === 1 ? "operation" : "operations"}`
+  return [
+    `${fault}: interrupted for ${figure(interruptedMillis)} ms`,
+    ...degradedOperations > 0 ? [`${operations} late or failing during ${figure(degradedMillis)} ms`] : [],
+    ...isUnrecovered ? ["and down at the end"] : []
+  ].join(", ")
+}
 
 const range = ({ max, median, min }: Spread): string =>
   min === max ? figure(median) : `${figure(median)} (${figure(min)}-${figure(max)})`
