@@ -60,7 +60,9 @@ export const start = (setup: Setup): Effect.Effect<BankProcess, never, Scope.Sco
     const { child, ended, kill } = yield* startChild(new URL("bankNode.js", import.meta.url), { env })
     const waiting = new Map<number, (answer: number | null) => void>()
     let count = 0
-    child.on("message", ([number, answer]: Receipt) => {
+    child.on("message", (receipt: Receipt) => {
+      if (!Array.isArray(receipt)) return // under `node --watch`, the process also reports each module that it loads
+      const [number, answer] = receipt
       if (number === 0) Deferred.doneUnsafe(ready, Exit.void)
       waiting.get(number)?.(answer)
       waiting.delete(number)

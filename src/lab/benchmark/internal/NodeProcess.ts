@@ -40,6 +40,7 @@ export class NodeProcess {
       stream?.setEncoding("utf8").on("data", (text) => this.output = (this.output + text).slice(-shownOutput))
     }
     this.child.on("message", (answers: ReadonlyArray<Answer>) => {
+      if (!Array.isArray(answers)) return // under `node --watch`, the process also reports each module that it loads
       for (const answer of answers) this.receive(answer)
     })
     this.child.on("error", (error) => this.crash(error.message))
