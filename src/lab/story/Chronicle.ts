@@ -123,6 +123,7 @@ export class Chronicle implements JournalService {
       return record.kind === "fault" || record.kind === "dead letter" || record.isUnusual === true
     })
     const troubled = new Set(trouble.map(({ record }) => subjectOf(record)))
+    keep(slots.filter(({ record }) => record._tag === "Note" && record.kind === "fault"), 0.55)
     keep(trouble, 0.6)
     keep(slots.filter(({ record }) => troubled.has(subjectOf(record))), 0.75)
     // without its verdict, a prepared step would seem to wait for one

@@ -11,7 +11,7 @@ type Scenes = ReadonlyArray<Scene>
 const maxLanes = 8
 const hint = "These are only the latest steps. To see those of one actor, put its id into the message of the assertion."
 
-/** Keeps about `most` scenes. */
+/** Keeps about `most` scenes, and all faults unless they alone are more than that. */
 export const abridged = (
   whole: Scenes,
   failure: string,
@@ -163,11 +163,10 @@ const chosen = (all: Scenes, failure: string, most: number): ReadonlySet<Scene> 
   for (const last of steps.slice(-1)) if (last.isRead === true) kept.add(last)
   const logs = all.filter((scene) => !isOfActor(scene) && !isFault(scene))
   const ownLogs = all.filter((scene, i) => !isOfActor(scene) && !isFault(scene) && kept.has(all[i - 1]!))
-  const faults = faultsAround(all, (scene) => kept.has(scene) && (odd.has(scene) || scene.record._tag === "Job")).slice(
-    0,
-    most - room
-  )
-  return new Set([...kept, ...faults, ...ownLogs.slice(-4), ...logs.slice(-2)])
+  const faults = all.filter(isFault)
+  const isMarked = (scene: Scene) => kept.has(scene) && (odd.has(scene) || scene.record._tag === "Job")
+  const shownFaults = faults.length <= most ? faults : faultsAround(all, isMarked).slice(0, most - room)
+  return new Set([...kept, ...shownFaults, ...ownLogs.slice(-4), ...logs.slice(-2)])
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Shortens a story of plain actors, and marks each gap. */
-import { markOf } from "./marks.js"
+import { markOf, statusOf } from "./marks.js"
 import type { Scene } from "./scenes.js"
 import { counted } from "./values.js"
 
@@ -12,8 +12,9 @@ const maxPeriod = 8
 const context = 4
 
 /**
- * Keeps about `most` scenes: the faults and crashes with their surroundings, the actors that the failure names, and
- * the end. Plain actors depend on each other too much to tell each one apart.
+ * Keeps about `most` scenes: the crashes and losses, the surroundings of these and of faults, the actors that the failure
+ * names, and the end. Plain actors depend on each other too much to tell each one apart. As many faults come on top, so
+ * that their consequences cannot displace them. Those that stop or start a node go first.
  */
 export const excerpt = (whole: Scenes, failure: string, most: number): Scenes => {
   const scenes = withoutRepetitions(whole)
@@ -24,19 +25,26 @@ export const excerpt = (whole: Scenes, failure: string, most: number): Scenes =>
   }
   const around = (index: number) => Array.from({ length: 2 * context + 1 }, (_, i) => index - context + i)
   const latestFirst = [...scenes.keys()].toReversed()
-  const trouble = latestFirst.filter((i) => scenes[i]!.isUnusual || isFault(scenes[i]!))
+  const where = (test: (scene: Scene) => boolean) => latestFirst.filter((i) => test(scenes[i]!))
+  const faults = [...new Set([...where(({ record }) => statusOf(record) !== undefined), ...where(isFault)])].slice(
+    0,
+    most
+  )
+  const crashes = where(({ record }) => markOf(record)?.kind === "crash")
+  const unusual = where(({ isUnusual }) => isUnusual)
 
-  keep(latestFirst.filter((i) => isCrashOf(failure, scenes[i]!)).slice(-1).flatMap(around), most)
+  keep(where((scene) => isCrashOf(failure, scene)).slice(-1).flatMap(around), most)
   keep(latestFirst, 0.4 * most)
-  keep(trouble, 0.6 * most)
-  keep(latestFirst.filter((i) => isNamedIn(failure, scenes[i]!)), 0.8 * most)
-  keep(trouble.flatMap(around), most)
+  keep([...crashes, ...unusual], 0.6 * most)
+  keep(where((scene) => isNamedIn(failure, scene)), 0.8 * most)
+  keep([...crashes, ...faults, ...unusual].flatMap(around), most)
   keep(latestFirst, most)
+  keep(faults, Infinity)
 
   const told: Array<Scene> = []
   let next = 0
   for (const index of [...kept].sort((a, b) => a - b)) {
-    if (index > next) told.push(remark(scenes[next]!, `(${counted(index - next, "step")} left out)`))
+    if (index > next) told.push(gapOf(scenes.slice(next, index)))
     told.push(scenes[index]!)
     next = index + 1
   }
@@ -81,6 +89,12 @@ const withoutRepetitions = (scenes: Scenes): Scenes => {
     i += (times - 1) * period
   }
   return told
+}
+
+const gapOf = (left: Scenes): Scene => {
+  const faults = left.filter(isFault).length
+  const among = faults > 0 ? `, with ${counted(faults, "fault")}` : ""
+  return remark(left[0]!, `(${counted(left.length, "step")} left out${among})`)
 }
 
 /** A line that stands for omitted scenes. It has the record of the first, and so its place and time. */

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest"
 import type { JobRecord } from "../../../src/durable/actors/internal/journal/Journal.js"
 import { abridged } from "../../../src/lab/story/abridged.js"
 import { Chronicle } from "../../../src/lab/story/Chronicle.js"
+import { excerpt } from "../../../src/lab/story/excerpt.js"
 import { pageOf } from "../../../src/lab/story/page.js"
 import { scenesOf } from "../../../src/lab/story/scenes.js"
 import { linesOf, show } from "../../../src/lab/story/text.js"
@@ -133,6 +134,41 @@ describe("a story", () => {
     expect(pageOf([{ ...job(text), job: { _tag: text } }, fault], { title: text, failure: text })).not.toMatch(
       /<img|<script/
     )
+  })
+})
+
+describe("a fault", () => {
+  const note = { _tag: "Note", time: 0, who: "a" } as const
+  const kill = { ...note, kind: "fault", text: "is killed", status: { node: "a", isDown: true } } as const
+  const losses = (length: number) =>
+    Array.from({ length }, (_, i) => ({ ...note, kind: "call", text: `loses ${i}`, isUnusual: true } as const))
+  const textsOf = (scenes: ReadonlyArray<{ readonly text: string }>) => scenes.map(({ text }) => text)
+
+  it("stays in an excerpt, as does a crash, however many messages are lost later", () => {
+    const crash = { ...losses(1)[0]!, text: "crashes", mark: { kind: "crash" } }
+    const texts = textsOf(excerpt(scenesOf([kill, ...losses(50), crash, ...losses(200)]), "", 80))
+    expect(texts).toContain("is killed")
+    expect(texts).toContain("crashes")
+  })
+
+  it("of a node stays among too many others, which are counted", () => {
+    const cuts = Array.from({ length: 100 }, (_, i) => ({ ...note, kind: "fault", text: `cut ${i}` } as const))
+    const texts = textsOf(excerpt(scenesOf([kill, ...cuts, ...losses(200)]), "", 80))
+    expect(texts[0]).toBe("is killed")
+    expect(texts).toContainEqual(expect.stringMatching(/left out, with \d+ faults/))
+  })
+
+  it("stays in the story of durable actors, also if another one is nearer to the trouble", () => {
+    const others = Array.from({ length: 50 }, (_, i) => job(`${i}`))
+    const cut = { ...note, kind: "fault", text: "is cut off" } as const
+    const records = [kill, cut, ...others, job("ann"), cut, job("ann")]
+    expect(textsOf(abridged(scenesOf(records), "", 30).scenes)).toContain("is killed")
+  })
+
+  it("is remembered between many lost messages", () => {
+    const chronicle = new Chronicle(() => ({ time: 0, node: undefined }), 100_000)
+    for (const record of [...losses(500), kill, ...losses(500)]) chronicle.add(record)
+    expect(textsOf(scenesOf(chronicle.records()))).toContain("is killed")
   })
 })
 
