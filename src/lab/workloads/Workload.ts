@@ -1,14 +1,17 @@
 /**
  * Clients for a model, and ready workloads: register, key-value, counter, broadcast and log.
  *
- * A ready workload is a `SystemModel` of your protocol. It has clients that keep asking, last requests after the faults,
+ * A ready workload is a `SystemModel` of your protocol or of your plain actors. It has clients that keep asking, last requests after the faults,
  * and claims of safety and progress. The same value serves `synod check`, `simulate`, `explore` and `bench`, and `it.sim`.
  *
  * Source: the workloads of Maelstrom.
  *
  * @since 0.1.0
  */
-import type { Vocabulary } from "../../core/Protocol.js"
+import * as NodeId from "../../core/NodeId.js"
+import type { Protocol, Vocabulary } from "../../core/Protocol.js"
+import type { SystemModel } from "../model/SystemModel.js"
+import { type ActorOptions, type Actors, adapt, network } from "./internal/actors/ofActors.js"
 import * as Kinds from "./internal/kinds.js"
 import { make, type Options, type Ready } from "./internal/ready.js"
 
@@ -26,6 +29,15 @@ export type {
   RegisterOperation
 } from "./internal/kinds.js"
 
+/** @since 0.10.0 */
+export type { ActorOptions, Actors, ActorState } from "./internal/actors/ofActors.js"
+
+/** @since 0.10.0 */
+export type { Answer } from "./internal/actors/Turn.js"
+
+/** The names of the default nodes. */
+type Three = "a" | "b" | "c"
+
 /** The operations with these tags. */
 type Only<O, Tag> = Extract<O, { readonly _tag: Tag }>
 
@@ -36,8 +48,12 @@ type Only<O, Tag> = Extract<O, { readonly _tag: Tag }>
  * @since 0.9.0
  * @category workloads
  */
-export const register = <P extends Vocabulary, const Tag extends Kinds.RegisterOperation["_tag"] = "Read" | "Write">(
-  options: Options<P, Only<Kinds.RegisterOperation, NoInfer<Tag>>> & { readonly operations?: ReadonlyArray<Tag> }
+export const register = <
+  P extends Vocabulary = Actors,
+  const Tag extends Kinds.RegisterOperation["_tag"] = "Read" | "Write",
+  const Name extends string = Three
+>(
+  options: Options<P, Only<Kinds.RegisterOperation, NoInfer<Tag>>, Name> & { readonly operations?: ReadonlyArray<Tag> }
 ): Ready<P> => make(Kinds.register(options.operations ?? ["Read", "Write"]), options)
 
 /**
@@ -70,8 +86,12 @@ export const register = <P extends Vocabulary, const Tag extends Kinds.RegisterO
  * @since 0.9.0
  * @category workloads
  */
-export const keyValue = <P extends Vocabulary, const Tag extends Kinds.KeyValueOperation["_tag"] = "Get" | "Put">(
-  options: Options<P, Only<Kinds.KeyValueOperation, NoInfer<Tag>>> & { readonly operations?: ReadonlyArray<Tag> }
+export const keyValue = <
+  P extends Vocabulary = Actors,
+  const Tag extends Kinds.KeyValueOperation["_tag"] = "Get" | "Put",
+  const Name extends string = Three
+>(
+  options: Options<P, Only<Kinds.KeyValueOperation, NoInfer<Tag>>, Name> & { readonly operations?: ReadonlyArray<Tag> }
 ): Ready<P> => make(Kinds.keyValue(options.operations ?? ["Get", "Put"]), options)
 
 /**
@@ -80,7 +100,9 @@ export const keyValue = <P extends Vocabulary, const Tag extends Kinds.KeyValueO
  * @since 0.9.0
  * @category workloads
  */
-export const log = <P extends Vocabulary>(options: Options<P, Kinds.LogOperation>): Ready<P> => make(Kinds.log, options)
+export const log = <P extends Vocabulary = Actors, const Name extends string = Three>(
+  options: Options<P, Kinds.LogOperation, Name>
+): Ready<P> => make(Kinds.log, options)
 
 /**
  * A counter that only grows, and may be stale. `Read` never returns more than was added. After the faults, all nodes return
@@ -89,8 +111,9 @@ export const log = <P extends Vocabulary>(options: Options<P, Kinds.LogOperation
  * @since 0.9.0
  * @category workloads
  */
-export const counter = <P extends Vocabulary>(options: Options<P, Kinds.CounterOperation>): Ready<P> =>
-  make(Kinds.counter, options)
+export const counter = <P extends Vocabulary = Actors, const Name extends string = Three>(
+  options: Options<P, Kinds.CounterOperation, Name>
+): Ready<P> => make(Kinds.counter, options)
 
 /**
  * Reliable broadcast. `Read` returns the values that its node has delivered, in any order and each once. After the faults, all
@@ -99,5 +122,21 @@ export const counter = <P extends Vocabulary>(options: Options<P, Kinds.CounterO
  * @since 0.9.0
  * @category workloads
  */
-export const broadcast = <P extends Vocabulary>(options: Options<P, Kinds.BroadcastOperation>): Ready<P> =>
-  make(Kinds.broadcast, options)
+export const broadcast = <P extends Vocabulary = Actors, const Name extends string = Three>(
+  options: Options<P, Kinds.BroadcastOperation, Name>
+): Ready<P> => make(Kinds.broadcast, options)
+
+/**
+ * Returns the parts of a `SystemModel` that has a plain actor on each node, for claims of your own. They find the state of an
+ * actor in `state.actor` of its node. The network keeps the order of messages and may lose them, as between real nodes.
+ *
+ * @since 0.10.0
+ * @category constructors
+ */
+export const ofActors = <const Name extends string>(
+  options: ActorOptions<NoInfer<Name>> & { readonly nodes: ReadonlyArray<Name> }
+): Pick<SystemModel<Actors, unknown>, "name" | "network" | "nodes"> & { readonly protocol: Protocol<Actors> } => {
+  const nodes = options.nodes.map(NodeId.make)
+  const { protocol } = adapt(nodes, options as unknown as ActorOptions<string>) // it gets only the names in `nodes`
+  return { name: protocol.name, nodes, protocol, network }
+}

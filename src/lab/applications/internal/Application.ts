@@ -115,6 +115,11 @@ export const applicationOf = <R, P>(options: Options<R, P>): Application => {
   const { actors, allow = [], clients, random, services = Layer.empty, symmetry = [], timeout = 120_000 } = options
   demand(Array.isArray(actors) && actors.length > 0, "actors must list at least one type with its handlers")
   for (const actor of actors) {
+    demand(
+      !Object.hasOwn(actor ?? {}, "definition") || actor.hasHandlers,
+      `${actor?.name} is a plain actor, and this checks durable actors. Give plain ones to a workload: ` +
+        "Workload.log({ actors, request }) or Workload.ofActors"
+    )
     demand(actor?.hasHandlers === true, `${actor?.name} has no handlers: pass the result of its \`on\``)
     assertDurable(actor, "A check has no model of it. Test it with TestCluster in it.sim")
   }

@@ -43,11 +43,15 @@ const readAttempts = 3
 
 type Obstacle = Ending["claims"][number]["obstacle"]
 
-/** The first `regular` clients ask during the faults. Then follow the attempts, with one client for each node. */
+/**
+ * The first `regular` clients ask during the faults. Then follow the attempts, with one client for each node. `servers` are the
+ * nodes that take reads, and those that take writes.
+ */
 export const progressOf = (
   { promise }: Kind,
   nodes: ReadonlyArray<NodeId>,
-  regular: number
+  regular: number,
+  servers: Readonly<Record<"read" | "write", ReadonlyArray<NodeId>>>
 ): Pick<Ending, "claims" | "isNeeded"> => {
   const attemptOf = ({ process }: Calls[number]) => Math.floor((clientOf(process) - regular) / nodes.length)
   const isReading = (attempt: number) => attempt >= 0 && attempt < readAttempts
@@ -63,19 +67,25 @@ export const progressOf = (
     })
   }
 
-  const unserved = (counts: (attempt: number) => boolean): Obstacle => (history, running) => {
-    const last = lastCalls(history, running, counts)
-    const { events } = history as Seen
-    for (const { calls, node } of last) {
-      const call = calls.at(-1)
-      if (call === undefined) return `no last request has reached ${node}`
-      const isOpen = events.findLast(({ process }) => process === call.process)?.type === "invoke"
-      if (isOpen) return `${node} does not answer ${encode(call.input)}, not even with a refusal`
+  const unserved =
+    (counts: (attempt: number) => boolean, kinds: ReadonlyArray<"read" | "write">): Obstacle => (history, running) => {
+      const asked = running.filter((node) => kinds.some((kind) => servers[kind].includes(node)))
+      const last = lastCalls(history, asked, counts)
+      const { events } = history as Seen
+      for (const { calls, node } of last) {
+        const call = calls.at(-1)
+        if (call === undefined) return `no last request has reached ${node}`
+        const isOpen = events.findLast(({ process }) => process === call.process)?.type === "invoke"
+        if (isOpen) return `${node} does not answer ${encode(call.input)}, not even with a refusal`
+      }
+      const isServed = kinds.every((kind) => {
+        const own = last.filter(({ node }) => servers[kind].includes(node))
+        return own.length === 0 || own.some(({ calls }) => calls.every(({ outcome }) => outcome === "ok"))
+      })
+      return isServed ? undefined : "no node serves its last requests"
     }
-    const isServed = last.some(({ calls }) => calls.every(({ outcome }) => outcome === "ok"))
-    return isServed || running.length === 0 ? undefined : "no node serves its last requests"
-  }
-  const [unread, unwritten] = [unserved(isReading), unserved(isWriting)]
+  const unread = unserved(isReading, promise._tag === "Linearizable" ? ["read", "write"] : ["read"])
+  const unwritten = unserved(isWriting, ["write"])
   const name = "requests are answered after the faults"
   if (promise._tag === "Linearizable") {
     return { claims: [{ name, obstacle: unread }], isNeeded: (_, ...now) => unread(...now) !== undefined }
