@@ -6,6 +6,7 @@ import { millisIn } from "../core/internal/durationText.js"
 import * as Microtask from "../fibers/Microtask.js"
 import type { Opened } from "../lab/catalogue/scenarios/Catalog.js"
 import * as Faults from "../lab/simulation/Faults.js"
+import { randomRuns } from "../lab/workloads/internal/randomRuns.js"
 import { BadInput } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
@@ -128,7 +129,9 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
           liars: given.liars,
           strategy: given.strategy
         }
-        const isOpenEnded = given.seeds === undefined && isModel && given.strategy !== "random"
+        const hasAllFaults = given.strategy === "wide" && (given.faults === "all" || given.faults === "declared")
+        const workload = hasAllFaults ? scenario.workload : undefined
+        const isOpenEnded = given.seeds === undefined && isModel && given.strategy !== "random" && !workload
         const to = isOpenEnded ? affordableSeeds(terms, scenario) : last
         const work = { ...terms, from, to }
         const requested = to - from + 1
@@ -142,7 +145,11 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
         )).pipe(Effect.ensuring(Effect.sync(bar.done)))
         const cpu = process.cpuUsage(before)
         const seconds = (cpu.user + cpu.system) / 1e6
-        yield* conclude({ ...given, nodes: parameters.nodes, model: own?.word, requested }, scenario, summary, seconds)
+        const runs = workload && summary.failed === 0 && !stop.isAsked
+          ? yield* randomRuns(workload, { from, seeds: requested })
+          : undefined
+        const request = { ...given, nodes: parameters.nodes, model: own?.word, requested }
+        yield* conclude(request, scenario, { ...summary, runs }, seconds)
       })
   )
 

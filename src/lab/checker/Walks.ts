@@ -148,29 +148,6 @@ export const run = <S>(
   return walking.addTo(report.complete ? report : { ...report, end: "walks" })
 }
 
-/** The steps of random runs that go with each seed of a ready workload. */
-const stepsPerSeed = 10_000
-
-/**
- * Takes the random runs that go with these seeds of `synod simulate` or `it.sim`. They are the first ones of
- * `synod check --seed`.
- *
- * @internal
- */
-export const ofSeeds = <S>(
-  exploration: Exploration<S>,
-  { from, isInterrupted = () => false, seeds }: {
-    readonly from: number
-    readonly seeds: number
-    readonly isInterrupted?: () => boolean
-  }
-): WalkReport<S> => {
-  const report = exploration.run({ maxStates: 1 })
-  const walking = start(exploration, from)
-  walking.run({ steps: seeds * stepsPerSeed, isInterrupted })
-  return walking.addTo(report)
-}
-
 const actionTerrain = <V extends { readonly [name: string]: unknown }>(model: ActionModel<V>): Terrain<V, Taken> => ({
   name: model.name,
   properties: model.properties,
@@ -210,6 +187,7 @@ const systemTerrain = <P extends Vocabulary, H>(given: SystemModel<P, H>): Terra
     describe,
     partsOf: ({ nodes }) => nodes.map(({ state }) => state),
     crashesOf: ({ used }) => used.crashes,
+    hasLastRequests: model.ending !== undefined,
     clients: {
       of: (event) => event._tag === "Request" ? event.client : undefined,
       give: (event, client) => event._tag === "Request" ? { ...event, client } : event

@@ -268,7 +268,11 @@ export const check = <A, E>(
   options: CheckOptions = {}
 ): Effect.Effect<number, Counterexample | NonDeterminism> =>
   searching(Effect.gen(function*() {
-    const { from = 1, onFailure = printSeed, onSuccess = printSummary, seeds = 100 } = valid("check", options, "ignore")
+    const { from = 1, onFailure = printSeed, onSuccess = printSummary, seeds = Order.defaultSeeds } = valid(
+      "check",
+      options,
+      "ignore"
+    )
     warnOfIgnored(options)
     const warnings = new Warnings()
     const tally = new Tally()

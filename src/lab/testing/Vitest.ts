@@ -4,7 +4,7 @@
  * @since 0.1.0
  */
 import { it as effectIt } from "@effect/vitest"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { shellWord } from "../../cluster/input/shellWord.js"
 import type { Vocabulary } from "../../core/Protocol.js"
@@ -12,9 +12,10 @@ import type * as ActorCheck from "../applications/ActorCheck.js"
 import { checkAsPromise } from "../applications/internal/check.js"
 import type { WithServices } from "../applications/internal/types.js"
 import { onNodes } from "../workloads/internal/onNodes.js"
+import { randomRuns } from "../workloads/internal/randomRuns.js"
 import type { Ready } from "../workloads/Workload.js"
 import type * as Deterministic from "./Deterministic.js"
-import { defaultStrategy } from "./internal/Order.js"
+import { defaultSeeds, defaultStrategy } from "./internal/Order.js"
 import { simulate, writePage } from "./internal/simulate.js"
 
 /**
@@ -139,6 +140,12 @@ const sim: Sim = <P extends Vocabulary>(
     const replay = (seed: number) =>
       `replay: ${replayLine(seed, task.file.name, name, given.strategy ?? defaultStrategy)}`
     await simulate(name, { ...given, page }, program, replay)
+    if (!("protocol" in subject)) return
+    const { from = 1, seeds = defaultSeeds } = given
+    const { failure } = await Effect.runPromise(randomRuns(subject, { from, seeds }))
+    if (failure === undefined) return
+    const variable = seeds === 1 ? `SYNOD_SEED=${from}` : `SYNOD_SEEDS=${seeds}`
+    throw new Error(`${failure.text}\n\nreplay: ${variable} ${testLine(task.file.name, name)}`)
   })
 }
 

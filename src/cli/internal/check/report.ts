@@ -58,7 +58,7 @@ export const traceText = (file: string, subject: Subject, summary: object, repor
 const walksOf = (report: Report<unknown> | Walks.WalkReport<unknown>): Walks.Coverage | undefined =>
   "walks" in report ? report.walks : undefined
 
-const walksLine = ({ isFailed, seed, steps, undecided, walks }: Walks.Coverage): string =>
+export const walksLine = ({ isFailed, seed, steps, undecided, walks }: Walks.Coverage): string =>
   `${walks} random ${walks === 1 ? "run" : "runs"} with ${steps} steps (seed ${seed})` +
   (isFailed
     ? `. The last one has failed; --walks ${walks} --seed ${seed} repeats it`

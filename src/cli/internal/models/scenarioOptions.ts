@@ -102,7 +102,9 @@ const reader: Models.Reader<Opened | string> = {
     // no single run can violate `sometimes`
     const properties = model.properties.filter(({ kind }) => kind !== "sometimes")
     const claims = [...properties, ...model.ending?.claims ?? []].map(({ name }) => name)
-    return { ...opened(scenario), unjudged, required: model.strict === false ? [] : claims }
+    const isWorkload = scenario.declared?.ending !== undefined
+    const workload = isWorkload ? model as unknown as Opened["workload"] : undefined // it only gets its own values
+    return { ...opened(scenario), workload, unjudged, required: model.strict === false ? [] : claims }
   }
 }
 

@@ -1,9 +1,12 @@
 /** Chooses the failure that `synod simulate` shows, shrinks it, and describes it. */
 import type { Opened } from "../../../lab/catalogue/scenarios/Catalog.js"
+import { clockAdvice } from "../../../lab/checker/internal/durations.js"
 import * as SimulationTrace from "../../../lab/explorer/SimulationTrace.js"
 import { effectLines } from "../../../lab/explorer/Text.js"
+import { steadyClocks } from "../../../lab/simulation/internal/Limits.js"
 import type { Recording } from "../../../lab/simulation/Recording.js"
 import * as Shrink from "../../../lab/simulation/Shrink.js"
+import * as Simulation from "../../../lab/simulation/Simulation.js"
 import type { Outcome } from "./seeds.js"
 
 /** The effort for shrinking one failure. It counts events and not time, so that the result is the same on every machine. */
@@ -71,3 +74,17 @@ export const describeBeyond = (beyond: ReadonlyArray<Breach>): string => {
   const needs = beyond.map((breach) => breaches[breach]).join("; ")
   return `This failure needs faults beyond those that the model declares: ${needs}. To leave them out, pass --faults declared.`
 }
+
+/** Whether a run of a ready workload fails only because its timers do not keep their durations. */
+const needsBadClocks = ({ use, workload }: Opened, recording: Recording): boolean =>
+  workload !== undefined && workload.clockDrift === undefined &&
+  use((one) => {
+    const course = { ...recording, plan: { ...recording.plan, ...steadyClocks } }
+    return Simulation.replay(one, course).violations.length === 0
+  })
+
+/** Returns what a failure needs besides the faults of its model. */
+export const noteOn = (scenario: Opened, recording: Recording, beyond: ReadonlyArray<Breach>): string =>
+  needsBadClocks(scenario, recording)
+    ? `This failure needs timers that do not keep their durations. ${clockAdvice}.`
+    : describeBeyond(beyond)

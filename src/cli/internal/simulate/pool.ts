@@ -105,6 +105,7 @@ const onWorker = <R extends Seeded>(job: Job<R>, source: Source<R>, size: number
       void worker.terminate()
     }
     worker.on("message", (results: ReadonlyArray<R>) => {
+      if (!Array.isArray(results)) return // under `node --watch`, a thread also reports its imports
       source.take(results)
       source.whenDue(go)
     })

@@ -7,10 +7,12 @@ import type { FaultKind, Strategy } from "../../../lab/simulation/Faults.js"
 import * as Recording from "../../../lab/simulation/Recording.js"
 import type { Shrunk } from "../../../lab/simulation/Shrink.js"
 import * as Simulation from "../../../lab/simulation/Simulation.js"
+import type { RandomRuns } from "../../../lab/workloads/internal/randomRuns.js"
 import { CheckFailed } from "../../Errors.js"
 import { printJson, printLine, printNote } from "../../Output.js"
+import { walksLine } from "../check/report.js"
 import { writeText } from "../output/outputs.js"
-import { describeBeyond, shrinkFailure, stepsOf } from "./failure.js"
+import { noteOn, shrinkFailure, stepsOf } from "./failure.js"
 import { describeLies } from "./lies.js"
 import type { Outcome } from "./seeds.js"
 import { fileFor, replayLine } from "./tapes.js"
@@ -32,9 +34,16 @@ interface Request {
 }
 
 /** `seconds` is the CPU time that the seeds have taken. */
-export const conclude = (request: Request, scenario: Opened, summary: Outcome, seconds: number) =>
+export const conclude = (
+  request: Request,
+  scenario: Opened,
+  summary: Outcome & { readonly runs: RandomRuns | undefined },
+  seconds: number
+) =>
   Effect.gen(function*() {
     const { requested } = request
+    const { runs } = summary
+    const ofRuns = runs?.failure && { ...runs.failure, seed: runs.coverage.seed, replay: replayOf(request, runs) }
     const violations = (yield* Effect.forEach(summary.failures, (one) => keep(request, scenario, one))).flat()
     const shrunk = shrinkFailure(scenario, summary)
     const failure = shrunk === undefined ? undefined : yield* keepShrunk(request, scenario, shrunk)
@@ -56,8 +65,9 @@ export const conclude = (request: Request, scenario: Opened, summary: Outcome, s
         events: summary.events,
         operations: summary.operations,
         virtualMillis: summary.virtualMillis,
-        failedSeeds: summary.failed,
-        violations,
+        failedSeeds: summary.failed + Number(ofRuns !== undefined),
+        violations: ofRuns === undefined ? violations : [ofRuns],
+        ...(runs === undefined ? {} : { walks: runs.coverage }),
         ...(failure === undefined ? {} : { failure }),
         ...(unjudged.length === 0 ? {} : { unjudged }),
         traceHash: summary.traceHash,
@@ -69,11 +79,16 @@ export const conclude = (request: Request, scenario: Opened, summary: Outcome, s
       if (request.coverage) printCoverage(summary, rate)
       printLine(describeSearch(request, scenario, summary))
       printFailedSeeds(violations)
+      if (runs !== undefined) printLine(walksLine(runs.coverage))
+      if (ofRuns !== undefined) printLine(ofRuns.text)
       if (shrunk !== undefined && failure !== undefined) {
         printFailure(request, failure, stepsOf(scenario, shrunk.recording))
       }
     }
 
+    if (ofRuns !== undefined) {
+      return yield* new CheckFailed({ message: `a random run has failed: ${ofRuns.property}; again: ${ofRuns.replay}` })
+    }
     const untold = isInterrupted ? `interrupted after ${summary.seeds} of ${requested} seeds` : undefined
     if (failure !== undefined) {
       const beyond = failure.beyondModel.length > 0 ? "; this one needs faults beyond the model" : ""
@@ -87,6 +102,11 @@ export const conclude = (request: Request, scenario: Opened, summary: Outcome, s
       return yield* new CheckFailed({ message: `${unknown.join(", ")}: unknown in a simulation. ${remedy}` })
     }
   })
+
+const replayOf = ({ bug, protocol }: Request, { coverage: { seed, walks } }: RandomRuns): string => {
+  const mutant = bug._tag === "Some" ? ["--mutant", bug.value] : []
+  return printedCommand("synod check", [protocol, ...mutant, "--walks", `${walks}`, "--seed", `${seed}`])
+}
 
 /** Writes the tape of a failed run, and returns its violations, each with the command that repeats it. */
 const keep = ({ model, tapes }: Request, scenario: Opened, recording: Recording.Recording) => {
@@ -111,7 +131,7 @@ const keepShrunk = (request: Request, scenario: Opened, { after, before, beyond,
     before,
     after,
     beyondModel: beyond,
-    ...(scenario.use(({ declared }) => declared === undefined) ? {} : { note: describeBeyond(beyond) })
+    ...(scenario.use(({ declared }) => declared === undefined) ? {} : { note: noteOn(scenario, recording, beyond) })
   }))
 
 type Failure = Effect.Success<ReturnType<typeof keepShrunk>>

@@ -4,6 +4,7 @@
  * @since 0.1.0
  */
 import type { Vocabulary } from "../../../core/Protocol.js"
+import type { SystemModel } from "../../model/SystemModel.js"
 import type { Parameters, Scenario } from "../../simulation/Scenario.js"
 import { bugs as searchBugs } from "../checked/BreadthFirstSearchBugs.js"
 import * as DetectorBugs from "../checked/DetectorBugs.js"
@@ -43,6 +44,12 @@ export interface Opened {
   readonly unjudged?: ReadonlyArray<string>
   /** Names of the claims without which a simulation does not pass. */
   readonly required?: ReadonlyArray<string>
+  /**
+   * The model, if it is a ready workload.
+   *
+   * @internal
+   */
+  readonly workload?: SystemModel<Vocabulary, unknown> | undefined
   readonly use: <A>(run: <P extends Vocabulary>(scenario: Scenario<P>) => A) => A
 }
 

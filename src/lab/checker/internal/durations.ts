@@ -46,7 +46,8 @@ export const withDurations = <P extends Vocabulary, H>(
   }
   const nameOf = ({ slot, timer }: Pending<P>) => `the timer ${encode(timer)} of ${model.nodes[slot]}`
   const { early, overdue } = found
-  const caveat = `this run ignores durations: ${nameOf(early)} (at least ${early.min} ms) fires while ${nameOf(overdue)} ` +
+  const caveat =
+    `this run ignores durations: ${nameOf(early)} (at least ${early.min} ms) fires while ${nameOf(overdue)} ` +
     `(at most ${overdue.max} ms) is overdue. ${clockAdvice}`
   return { ...verdict, caveat }
 }

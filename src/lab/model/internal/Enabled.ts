@@ -278,7 +278,8 @@ export const ofDisk = <P extends Vocabulary, H>(
 
 /** Whether a node has only set its timer again and sent nothing. That is not a step. */
 const isIdle = <P extends Vocabulary>(before: Local<P>, { leaves, local, replies }: Outcome<P>): boolean =>
-  leaves.length + replies.length === 0 && encode({ ...local, state: 0 }) === encode({ ...before, state: 0 })
+  leaves.length + replies.length === 0 && local.unfinished?.length === before.unfinished?.length
+  && encode({ ...local, state: 0 }) === encode({ ...before, state: 0 })
   && (local.state === before.state || encode(local.state) === encode(before.state))
 
 export const crashesOf = <P extends Vocabulary, H>(

@@ -54,7 +54,7 @@ export const put = <M>(
   const marked = flight.some(({ mayBeLost }) => mayBeLost) && envelope.mayBeLost !== true
     ? keyOf({ ...envelope, mayBeLost: true })
     : undefined
-  const others = marked === undefined ? flight : flight.filter((other) => keyOf(other) !== marked)
+  const others = marked === undefined ? flight : flight.filter((other) => !other.mayBeLost || keyOf(other) !== marked)
   const key = keyOf(envelope)
   const at = endOf(others, key)
   const copy = others[at - mostCopies(model, envelope.from === envelope.to)]

@@ -397,8 +397,11 @@ class NodeRun<P extends Vocabulary> {
     const held: Unfinished<P> = { _tag: "Held", effect }
     const { unfinished = [] } = this.local
     if (this.of.isSet && effect._tag === "Send") {
-      const key = encode(held)
-      if (unfinished.filter((other) => encode(other) === key).length >= (this.isOwn(effect) ? ownCopies : 1)) return
+      const copies = unfinished.filter((other) =>
+        other._tag === "Held" && other.effect._tag === "Send" && other.effect.to === effect.to &&
+        encode(other) === encode(held)
+      )
+      if (copies.length >= (this.isOwn(effect) ? ownCopies : 1)) return
     }
     gate.hold(effect)
     this.local = { ...this.local, unfinished: [...unfinished, held] }

@@ -21,7 +21,7 @@ const round = 10_000
 const phases = { messages: 0, timers: 2_000, endOfBatch: 3_000, between: 5_000 } as const
 
 /** The faults that change the durations of timers. */
-const steadyClocks: Partial<FaultPlan> = {
+export const steadyClocks: Partial<FaultPlan> = {
   pause: 0,
   slowNode: 0,
   stall: 0,

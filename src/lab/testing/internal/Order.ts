@@ -177,3 +177,6 @@ export const pct = (choice: Choice, depth: number): Order => {
     nestedQuota: () => 0 // only the priorities decide
   }
 }
+
+/** The number of seeds of a check. */
+export const defaultSeeds = 100

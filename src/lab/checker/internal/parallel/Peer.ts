@@ -46,7 +46,10 @@ export class Remote implements Peer {
   > = []
 
   constructor(private readonly port: Port, private readonly place: number) {
-    port.on("message", (answer) => this.take(answer as Answer)) // only `serve` sends messages here
+    port.on("message", (answer) => {
+      // under `node --watch`, a thread also reports its imports
+      if (Object.hasOwn(Object(answer), "_tag")) this.take(answer as Answer)
+    })
     port.on("error", (error) => this.die(String(error)))
     port.on("exit", (code) => this.die(`exit code ${String(code)}`))
   }

@@ -24,18 +24,20 @@ const candidates = 20
 
 export class Archive<A> {
   private readonly bySituation = new Map<number, Entry<A>>()
-  private entries: Array<Entry<A>> = []
+  /** By the magnitude of their first `length`. Deep situations are the most numerous, and would get all the time. */
+  private readonly byDepth = new Map<number, Array<Entry<A>>>()
   private run = 0
 
-  /** Returns where the next run begins, or undefined for an initial state. */
-  begin(choice: Choice): A | undefined {
+  /** Returns where the next run begins, or undefined for an initial state, as in one of `period` runs. */
+  begin(choice: Choice, period: number): A | undefined {
     this.run++
-    if (this.entries.length >= maxEntries) {
-      this.entries = []
+    if (this.bySituation.size >= maxEntries) {
+      this.byDepth.clear()
       this.bySituation.clear()
     }
-    if (this.entries.length === 0 || choice.below(4, "walk") === 0) return undefined
-    const rarest = Array.from({ length: candidates }, () => pick(choice, this.entries)!)
+    const entries = pick(choice, [...this.byDepth.values()])
+    if (entries === undefined || choice.below(period, "walk") === 0) return undefined
+    const rarest = Array.from({ length: candidates }, () => pick(choice, entries)!)
       .reduce((best, entry) => entry.visits < best.visits ? entry : best)
     rarest.visits++
     return rarest.place
@@ -47,7 +49,7 @@ export class Archive<A> {
     if (known === undefined) {
       const entry = { place: save(), length, visits: 1, lastRun: this.run }
       this.bySituation.set(situation, entry)
-      this.entries.push(entry)
+      this.byDepth.getOrInsert(Math.clz32(Math.min(Math.max(length, 8), 128)), []).push(entry)
       return
     }
     if (length < known.length) Object.assign(known, { place: save(), length })

@@ -55,6 +55,8 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
   timing: Timing<P, H> | undefined
   /** The last event, if it was a step of a node. */
   last: Enabled.Transition<P, H>["step"]
+  /** The messages that the last event has sent. */
+  sent: ReadonlyArray<Envelope<P["message"]>> = []
   /** The number of steps that the model's boundary has prevented. */
   refused = 0
 
@@ -86,21 +88,22 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     const transition = pick(this.choice, transitions)
     if (transition === undefined) return false
     const { fresh } = this
-    const { length } = fresh
-    const after = transition.after((envelope) => fresh.push(envelope))
+    const sent: Array<Envelope<P["message"]>> = []
+    const after = transition.after((envelope) => sent.push(envelope))
     const timing = this.timing?.after(this.system, transition, after)
     if (timing instanceof Overtaking || !isInside(this.model, after)) {
-      fresh.length = length
       if (!(timing instanceof Overtaking)) this.refused++
       return false
     }
     const { event, step } = transition
+    for (const envelope of sent) fresh.push(envelope)
     for (const delay of step?.made.delays ?? []) this.delays[step!.slot]!.set(encode(delay.timer), delay)
     if (event._tag === "Duplicate") fresh.push(event.envelope)
     if (event._tag === "Tick") fresh.splice(0, fresh.length, ...after.network) // it has changed each envelope
     this.system = after
     this.timing = timing
     this.last = step
+    this.sent = sent
     this.events.push(event)
     this.onStep(event, after)
     return true

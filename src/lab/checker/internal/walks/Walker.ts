@@ -19,6 +19,8 @@ export interface Terrain<S, E> {
   /** Returns the number of crashes so far. A situation before a crash is worth keeping beside the same one after it. */
   readonly crashesOf?: (state: S) => number
   readonly clients?: Clients<E>
+  /** Whether its runs end with the last requests of a workload. */
+  readonly hasLastRequests?: boolean
   /** Searches only these states, exhaustively. That decides whether a run that is stuck in them is a fair one. */
   readonly search: (states: ReadonlyArray<S>) => Report<S>
 }
@@ -44,14 +46,22 @@ interface Run<S, E> {
 }
 
 /** The numbers of random steps from an initial state, and from a point of an earlier run. */
-const lengths = [60, 120, 240, 240]
+const lengths = [30, 60, 120, 240]
 const furtherLengths = [8, 16, 32]
 
 /** How much time without faults follows. */
 type Ending = "none" | "brief" | "whole"
 
-const ends: ReadonlyArray<Ending> = ["brief", "brief", "brief", "brief", "brief", "whole"]
-const furtherEnds: ReadonlyArray<Ending> = [...ends.slice(3), ...Array<Ending>(9).fill("none")]
+const times = (count: number, ending: Ending) => Array<Ending>(count).fill(ending)
+
+/**
+ * How often a run is a new one, and the endings of new and of continued runs. Only further requests show the bugs of a workload.
+ * Other models have claims about their states, so their runs can be shorter.
+ */
+const courses = {
+  workload: { period: 2, first: ["whole", ...times(4, "brief")], further: ["whole", ...times(9, "brief")] },
+  other: { period: 4, first: ["whole"], further: ["whole", ...times(3, "none")] }
+} as const
 
 /** Runs that are stuck are examined at most this often among each power of two of them. Most are stuck alike. */
 const firstStuck = 4
@@ -95,12 +105,13 @@ export class Walker<S, E> {
   private wander(number: number): Run<S, E> {
     const { archive, terrain: { partsOf, properties, starts } } = this
     const choice = this.choiceOf(number).fork("course")
-    const earlier = archive.begin(choice)
+    const { first, further, period } = this.terrain.hasLastRequests === true ? courses.workload : courses.other
+    const earlier = archive.begin(choice, period)
     const start = earlier?.start ?? pick(choice, starts)!
     const judge = earlier?.judge!.copy() ?? new Judge(properties, false)
     return this.run(number, earlier ?? { start, point: start }, judge, (walk) => {
       walk.wander(pick(choice, earlier === undefined ? lengths : furtherLengths)!)
-      return pick(choice, earlier === undefined ? ends : furtherEnds)!
+      return pick<Ending>(choice, earlier === undefined ? first : further)!
     }, (walk, before, after) => {
       let place: Place<S, E> | undefined
       const save = () => place ??= { start, point: walk.save(), judge: judge.copy() }

@@ -19,7 +19,11 @@ const clientDelays = 3
 const claimDelays = 12
 
 /** If it `isBrief`, a workload makes only its first last request. That shows a lost write, and says nothing about progress. */
-export const settle = <P extends Vocabulary, H>(walk: SystemWalk<P, H>, owes: () => boolean, isBrief: boolean): Rest => {
+export const settle = <P extends Vocabulary, H>(
+  walk: SystemWalk<P, H>,
+  owes: () => boolean,
+  isBrief: boolean
+): Rest => {
   const calm = new Calm(walk)
   const { ending } = walk.model
   const regular = Array.from({ length: walk.regular }, (_, client) => client)

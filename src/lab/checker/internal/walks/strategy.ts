@@ -17,12 +17,8 @@ interface Pace {
   readonly restart: number
   /** The run gives one of these to each kind of timer. */
   readonly timers: ReadonlyArray<number>
-  /** That of a message from any earlier time, on a network that repeats them. */
-  readonly late: number
   /** The probability that the oldest message is next. */
   readonly inOrder: number
-  /** The share of the kinds of messages that are held. */
-  readonly heldKinds: number
 }
 
 type One = <A>(...values: ReadonlyArray<A>) => A
@@ -35,9 +31,7 @@ const uniform = (one: One): Pace => ({
   crash: one(0.05, 0.2, 0.5),
   restart: one(1, 30),
   timers: [one(0.01, 0.1, 0.3)],
-  late: 0,
-  inOrder: 0,
-  heldKinds: 0
+  inOrder: 0
 })
 
 /** Most messages arrive soon, so the protocol gets far between its timers and requests. */
@@ -48,9 +42,40 @@ const brisk = (one: One): Pace => ({
   crash: one(0, 0.01, 0.03, 0.1),
   restart: one(0.1, 1, 30),
   timers: [0.003, 0.01, 0.03, 0.1],
-  late: one(0, 0.02, 0.1),
-  inOrder: one(0, 0.5, 0.9),
-  heldKinds: one(0, 0.15, 0.3)
+  inOrder: one(0, 0.5, 0.9)
+})
+
+/** What the network does to messages. */
+const reliable = {
+  /** The probability that a message is lost. */
+  loss: 0,
+  /** The weight of a change of the held links, and the share of the kinds of messages that are held. */
+  holds: 0,
+  heldKinds: 0,
+  /** The weight of a message on a held link. Above 0, such a link is only slow. */
+  held: 0,
+  /** The probabilities that one receiver misses a broadcast, and that the whole broadcast waits while other steps go on. */
+  skips: 0,
+  stalls: 0
+}
+
+const lossy = (one: One) => ({ ...reliable, loss: one(0, 0.05, 0.2) })
+
+/** Some nodes fall behind for a while. */
+const partitioned = (one: One) => ({
+  ...reliable,
+  loss: one(0, 0.05, 0.2, 0.4),
+  holds: one(0.03, 0.06, 0.12),
+  heldKinds: one(0, 0.15, 0.3),
+  held: one(0, 0, 0.05)
+})
+
+/** Nodes learn different things, and yet no operation needs a timer. */
+const partial = (one: One) => ({
+  ...reliable,
+  skips: one(0.5, 1, 1),
+  stalls: one(0, 0.3, 0.5),
+  ...one({}, { timers: [0.001] }, { timers: [0.001] })
 })
 
 export type Strategy = ReturnType<typeof drawStrategy>
@@ -59,26 +84,24 @@ export const drawStrategy = (choice: Choice) => {
   const one: One = (...values) => pick(choice, values)!
   return {
     ...one(uniform, brisk)(one),
+    ...one(lossy, partitioned, partitioned, partial, partial, partial)(one),
     /** The number of requests that are open at once. Further ones are rare. */
     clients: one(1, 1, 2, 2, 3, Infinity),
     /** The number of requests after which the faults end. */
     requests: one(2, 3, 4, 6, Infinity, Infinity),
     /** The probability that a request goes to the node of the last one. */
     sameNode: one(0, 0, 0.8),
-    /** The weights of a partition or a tick, and of a change of the held links. */
+    /** The weight of a partition or a tick of the model. */
     world: one(0.01, 0.05),
-    holds: one(0, 0.03, 0.06, 0.12),
-    /** The weight of a message on a held link. Above 0, such a link is only slow. */
-    held: one(0, 0, 0.05),
     /** Whether the messages of a held link are given up, instead of arriving afterwards. */
     losesHeld: one(true, false),
-    /** The probabilities for each delivery. A duplicate follows soon. */
-    loss: one(0, 0.05, 0.2, 0.4),
+    /** The probability that a message soon arrives again, and the weight of a repetition of any earlier one. */
     duplicate: one(0, 0, 0.05, 0.3),
+    late: one(0, 0.05, 0.5),
     /** Whether one node has a disk that hardly finishes a write. */
     hasSlowDisk: one(false, false, false, true),
-    /** The probability of a crash right after a client has got an answer. Such a run has no other crashes. */
-    crashAfterAnswer: one(0, 0, 0.3, 1),
+    /** The probabilities of a crash right after an answer to a client, or to a node. Such a run has no other crashes. */
+    crashAfter: one(undefined, undefined, { reply: one(0.3, 1), message: 0 }, { reply: 0, message: one(0.1, 0.3) }),
     /** Whether the run begins with a crash. It mostly goes on from a rare situation, which a node may then forget. */
     crashesFirst: one(false, false, true)
   }

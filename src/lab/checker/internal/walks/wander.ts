@@ -26,6 +26,8 @@ class Wanderer<P extends Vocabulary, H> {
   private readonly heldKinds = new Map<string, boolean>()
   private isHeld: (from: number, to: number) => boolean = () => false
   private requests = 0
+  /** The broadcast of each message that waits with it. */
+  private readonly stalled = new Map<Envelope<P["message"]>, ReadonlyArray<Envelope<P["message"]>>>()
   /** The possible next steps. Each returns whether it was taken. */
   private readonly steps: Array<() => boolean> = []
   private readonly weights: Array<number> = []
@@ -55,9 +57,31 @@ class Wanderer<P extends Vocabulary, H> {
       else this.offerOthers()
       if (steps[weighted(choice, weights)]?.() !== true) continue
       failures = 0
-      if (walk.last?.made.replies.length && this.happens(strategy.crashAfterAnswer)) this.crash()
+      this.disturbBroadcast()
+      this.crashAfterAnswer()
     }
     if (strategy.losesHeld) { for (const envelope of fresh.splice(0)) walk.giveUp(envelope) }
+  }
+
+  private disturbBroadcast(): void {
+    const { strategy, walk, walk: { choice, fresh, last, sent } } = this
+    if (walk.model.time.kind !== "asynchronous" || sent.length < 2 || new Set(sent.map(({ to }) => to)).size < 2) return
+    if (this.happens(strategy.stalls)) { for (const envelope of sent) this.stalled.set(envelope, sent) }
+    if (!this.happens(strategy.skips)) return
+    const missed = pick(choice, sent)!
+    fresh.splice(fresh.lastIndexOf(missed), 1)
+    walk.giveUp(missed)
+    walk.last = last // a crash may follow this step
+  }
+
+  private crashAfterAnswer(): void {
+    const { strategy: { crashAfter }, walk, walk: { last, model, system } } = this
+    if (crashAfter === undefined || last === undefined || model.time.kind === "synchronous") return
+    const { leaves, replies } = last.made
+    const hasCrashed = replies.length > 0 && this.happens(crashAfter.reply)
+      ? this.crash()
+      : leaves.length > 0 && this.happens(crashAfter.message) && walk.take(Enabled.crashesOf(model, system, last.slot))
+    if (hasCrashed && this.happens(0.7)) this.restart()
   }
 
   private happens(probability: number): boolean {
@@ -84,7 +108,7 @@ class Wanderer<P extends Vocabulary, H> {
     this.offer(strategy.late, this.deliverLate)
     this.offer(strategy.holds, this.changeHolds)
     this.offer(isStable ? 1 : strategy.world, this.changeWorld)
-    if (used.crashes < model.faults.crashes && (strategy.crashAfterAnswer === 0 || walk.regular === 0)) {
+    if (used.crashes < model.faults.crashes && strategy.crashAfter === undefined) {
       this.offer(strategy.crash, this.crash)
     }
     if (used.restarts < model.faults.restarts && nodes.some(({ up }) => !up)) this.offer(strategy.restart, this.restart)
@@ -120,7 +144,7 @@ class Wanderer<P extends Vocabulary, H> {
       this.isHeld(nodes.indexOf(from), nodes.indexOf(to)) ||
       (strategy.heldKinds > 0 && this.heldKinds.getOrInsertComputed(kindOf(message), this.drawHeldKind))
     )
-    return isHeld ? strategy.held : 1
+    return isHeld ? strategy.held : this.stalled.has(envelope) ? rarely : 1
   }
 
   private readonly drawHeldKind = (): boolean => this.happens(this.strategy.heldKinds)
@@ -129,6 +153,7 @@ class Wanderer<P extends Vocabulary, H> {
     const { strategy, walk, walk: { choice, fresh, model } } = this
     const oldest = this.happens(strategy.inOrder) ? weights.indexOf(1) : -1
     const envelope = fresh.splice(oldest < 0 ? weighted(choice, weights) : oldest, 1)[0]!
+    for (const other of this.stalled.get(envelope) ?? []) this.stalled.delete(other)
     if (envelope.from === envelope.to) return walk.deliver(envelope)
     if (this.happens(strategy.loss)) {
       walk.giveUp(envelope)
