@@ -6,7 +6,6 @@ import { effectLines } from "../../../lab/explorer/Text.js"
 import { steadyClocks } from "../../../lab/simulation/internal/Limits.js"
 import type { Recording } from "../../../lab/simulation/Recording.js"
 import * as Shrink from "../../../lab/simulation/Shrink.js"
-import * as Simulation from "../../../lab/simulation/Simulation.js"
 import type { Outcome } from "./seeds.js"
 
 /** The effort for shrinking one failure. It counts events and not time, so that the result is the same on every machine. */
@@ -75,13 +74,10 @@ export const describeBeyond = (beyond: ReadonlyArray<Breach>): string => {
   return `This failure needs faults beyond those that the model declares: ${needs}. To leave them out, pass --faults declared.`
 }
 
-/** Whether a run of a ready workload fails only because its timers do not keep their durations. */
-const needsBadClocks = ({ use, workload }: Opened, recording: Recording): boolean =>
+/** Whether the run of a ready workload needs timers that do not keep their durations. Shrinking has removed needless faults. */
+const needsBadClocks = ({ workload }: Opened, { plan }: Recording): boolean =>
   workload !== undefined && workload.clockDrift === undefined &&
-  use((one) => {
-    const course = { ...recording, plan: { ...recording.plan, ...steadyClocks } }
-    return Simulation.replay(one, course).violations.length === 0
-  })
+  Object.entries(plan).some(([kind, rate]) => rate > 0 && kind in steadyClocks)
 
 /** Returns what a failure needs besides the faults of its model. */
 export const noteOn = (scenario: Opened, recording: Recording, beyond: ReadonlyArray<Breach>): string =>
