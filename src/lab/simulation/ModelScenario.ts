@@ -509,7 +509,7 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
     if (this.attempt === undefined) {
       if (api.isClosing() || (this.run.isHealed && this.run.model.ending !== undefined)) return
     } else if (!this.isDue(this.attempt)) return api.sleep(longestPause)
-    else if (this.run.lastAskers > 0 && this.turns++ < maxTurns) return api.sleep(turnMillis)
+    else if (this.awaitsTurn(this.attempt)) return api.sleep(turnMillis)
     if (!this.hasPaused && this.attempt === undefined) {
       this.hasPaused = true
       return api.sleep(1 + api.choose(longestPause, "pause"))
@@ -521,6 +521,13 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
     this.ask = ask
     if (this.attempt !== undefined) this.run.lastAskers++
     api.ask(ask.node, ask.request, this.run.isLiar(ask.node) ? 1 : patience)
+  }
+
+  /** Each attempt begins at another node. */
+  private awaitsTurn(attempt: number): boolean {
+    const { index, run: { lastAskers, model: { clients, nodes } } } = this
+    const isFirst = (index - clients.length) % nodes.length === attempt % nodes.length
+    return (lastAskers > 0 || (this.turns === 0 && !isFirst)) && this.turns++ < maxTurns
   }
 
   /** The first attempt begins soon after the faults, the second in the middle of the calm, and the others before its end. */

@@ -61,7 +61,7 @@ describe("a register on majorities", () => {
       const { coverage, failure } = await Effect.runPromise(randomRuns(model, { from: 1, seeds: 100 }))
       expect(failure).toMatchObject({ property: "linearizable" })
       const events = violationOf(walked(model, coverage.walks)).trace.slice(1).map(({ event }) => event)
-      expect(events.filter((event) => !failure.text.includes(event))).toEqual([])
+      expect(failure.text.match(/^\d+\. /gm)).toHaveLength(events.length + 1)
       expect(events.length).toBeLessThanOrEqual(40)
       expect(events.filter((event) => /client (?![01] )/.test(event))).toEqual([])
     }

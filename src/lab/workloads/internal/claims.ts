@@ -54,6 +54,7 @@ export const progressOf = (
   servers: Readonly<Record<"read" | "write", ReadonlyArray<NodeId>>>
 ): Pick<Ending, "claims" | "isNeeded"> => {
   const attemptOf = ({ process }: Calls[number]) => Math.floor((clientOf(process) - regular) / nodes.length)
+  const nodeOf = ({ process }: Calls[number]) => nodes[(clientOf(process) - regular) % nodes.length]
   const isReading = (attempt: number) => attempt >= 0 && attempt < readAttempts
   const isWriting = (attempt: number) => attempt >= readAttempts
 
@@ -61,10 +62,16 @@ export const progressOf = (
   const lastCalls = (history: unknown, running: ReadonlyArray<NodeId>, counts: (attempt: number) => boolean) => {
     const all = historyOf(history as Seen).operations.filter((call) => counts(attemptOf(call)))
     return running.map((node) => {
-      const own = all.filter(({ process }) => nodes[(clientOf(process) - regular) % nodes.length] === node)
+      const own = all.filter((call) => nodeOf(call) === node)
       const latest = Math.max(...own.map(attemptOf))
       return { node, calls: own.filter((call) => attemptOf(call) === latest) }
     })
+  }
+
+  /** Whether a node has served all calls of one of these attempts. */
+  const hasServed = (history: unknown, node: NodeId, counts: (attempt: number) => boolean): boolean => {
+    const own = historyOf(history as Seen).operations.filter((call) => counts(attemptOf(call)) && nodeOf(call) === node)
+    return Map.groupBy(own, attemptOf).values().some((calls) => calls.every(({ outcome }) => outcome === "ok"))
   }
 
   const unserved =
@@ -79,8 +86,8 @@ export const progressOf = (
         if (isOpen) return `${node} does not answer ${encode(call.input)}, not even with a refusal`
       }
       const isServed = kinds.every((kind) => {
-        const own = last.filter(({ node }) => servers[kind].includes(node))
-        return own.length === 0 || own.some(({ calls }) => calls.every(({ outcome }) => outcome === "ok"))
+        const own = asked.filter((node) => servers[kind].includes(node))
+        return own.length === 0 || own.some((node) => hasServed(history, node, counts))
       })
       return isServed ? undefined : "no node serves its last requests"
     }
