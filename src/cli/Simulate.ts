@@ -7,6 +7,7 @@ import * as Microtask from "../fibers/Microtask.js"
 import type { Opened } from "../lab/catalogue/scenarios/Catalog.js"
 import * as Faults from "../lab/simulation/Faults.js"
 import { randomRuns } from "../lab/workloads/internal/randomRuns.js"
+import { longestTimer } from "../lab/workloads/internal/timers.js"
 import { BadInput } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
@@ -51,9 +52,9 @@ const options = {
     Options.withDescription("virtual time with faults; defaults to \"10 seconds\"")
   ),
   calm: Options.text("calm").pipe(
-    Options.withDefault("6 seconds"),
+    Options.withDefault(undefined),
     Options.withDescription(
-      "virtual time without faults, in which the protocol must recover; defaults to \"6 seconds\""
+      "virtual time without faults, in which the protocol must recover; defaults to \"6 seconds\", or more for a workload with long timers"
     )
   ),
   bug: Options.text("bug").pipe(
@@ -69,6 +70,10 @@ const options = {
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
 }
 
+/** The attempts at a workload's last requests are a quarter of the calm apart, and must outlast a lease. */
+const timersOfCalm = 6
+const longestCalm = 600_000
+
 /**
  * Returns the command for these scenarios.
  *
@@ -83,7 +88,7 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
       Effect.gen(function*() {
         const [from, last] = yield* seedRange(given.seeds ?? "1..100")
         const duration = yield* virtualTime("duration", given.duration)
-        const calm = yield* virtualTime("calm", given.calm)
+        const leastCalm = yield* virtualTime("calm", given.calm ?? "6 seconds")
         const entry = Object.hasOwn(entries, given.protocol) ? entries[given.protocol] : undefined
         if (entry === undefined) {
           const known = Object.keys(entries)
@@ -119,6 +124,8 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
             message: `--faults declared: ${given.protocol} is not a valid model, so it declares none`
           })
         }
+        const timer = given.calm === undefined && scenario.workload ? longestTimer(scenario.workload) : 0
+        const calm = Math.max(leastCalm, Math.min(Math.ceil(timersOfCalm * timer), longestCalm))
         const terms = {
           scenario: given.protocol,
           own: own?.code,
@@ -145,13 +152,17 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
         )).pipe(Effect.ensuring(Effect.sync(bar.done)))
         const cpu = process.cpuUsage(before)
         const seconds = (cpu.user + cpu.system) / 1e6
-        const runs = workload && summary.failed === 0 && !stop.isAsked
-          ? yield* randomRuns(workload, { from, seeds: requested })
-          : undefined
+        const hasPassed = summary.failed === 0 && !stop.isAsked
+        const runs = workload && hasPassed ? yield* withProgress(workload, from, requested, given.json) : undefined
         const request = { ...given, nodes: parameters.nodes, model: own?.word, requested }
         yield* conclude(request, scenario, { ...summary, runs }, seconds)
       })
   )
+
+const withProgress = (workload: NonNullable<Opened["workload"]>, from: number, seeds: number, isQuiet: boolean) => {
+  const bar = progress("seeds with random runs", isQuiet ? 0 : seeds)
+  return Effect.ensuring(randomRuns(workload, { from, seeds, onSeed: bar.tick }), Effect.sync(bar.done))
+}
 
 const checkLiars = (
   { faults, liars, protocol }: {

@@ -92,7 +92,13 @@ describe.skipIf(!hasNamespaces)(`a container${hasNamespaces ? "" : " (skipped: n
             ...words
           ],
           {
-            env: { ...process.env, SYNOD_CREATE: "true", SYNOD_SECRET: "the secret of the manifest" },
+            // unlike the manifest's node, this one listens on loopback, so it saves a token
+            env: {
+              ...process.env,
+              SYNOD_CREATE: "true",
+              SYNOD_SECRET: "the secret of the manifest",
+              XDG_STATE_HOME: data
+            },
             stdio: ["ignore", "ignore", "pipe"]
           }
         )

@@ -160,11 +160,13 @@ export const startSystem = <P extends Vocabulary, H>(
     reason: "only random runs and simulations can test it",
     untested: "needs runs"
   }))
+  // the search knows no durations, so it keeps a bound on the clocks by letting no time pass
+  const searched = model.clockDrift === undefined ? model : { ...model, faults: { ...model.faults, timers: 0 } }
   const search = (audit: Audit) => {
-    const plain = new SystemSpace(model, new Purity(settings.purity), audit)
+    const plain = new SystemSpace(searched, new Purity(settings.purity), audit)
     const { name, properties } = model
     return settings.symmetry === true
-      ? new Reduced(reducedSystem(plain, model, settings), plain, name, properties, settings)
+      ? new Reduced(reducedSystem(plain, searched, settings), plain, name, properties, settings)
       : new Explored(plain, plain, name, properties, settings)
   }
   return new Check(model, search, untested, (verdict) => withDurations(model, verdict))

@@ -84,10 +84,15 @@ export const make = <P extends Vocabulary, H>(
 const eventOf = <P extends Vocabulary, H>(
   model: SystemModel<P, H>,
   before: System<P, H>,
-  { event, state }: { readonly event: string | Event<P> | undefined; readonly state: System<P, H> },
+  { event, state, taken }: {
+    readonly event: string | Event<P> | undefined
+    readonly state: System<P, H>
+    readonly taken?: unknown
+  },
   step: number
 ): Event<P> => {
   if (typeof event === "object") return event
+  if (taken !== undefined) return taken as Event<P> // a random run of this model has taken it
   const candidates = Transitions.successors(model, before).filter((next) => describe(next.event) === event)
   const wanted = keyOf(model, state)
   const found = candidates.find(({ after }) => keyOf(model, after) === wanted)

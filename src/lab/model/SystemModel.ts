@@ -235,7 +235,7 @@ export interface SystemModel<P extends Vocabulary, H> {
    */
   readonly ending?: Ending | undefined
   /**
-   * That option of a ready workload. Random runs and simulations keep to it, and the exhaustive search does not.
+   * That option of a ready workload. Random runs and simulations keep to it, and the exhaustive search fires no timers.
    *
    * @since 0.10.0
    */

@@ -59,6 +59,23 @@ describe("an actor in a model", () => {
     expect(effects).toEqual([...Array.from({ length: 3 }, () => ["setTimer", "tick", 5]), ["cancelTimer", "tick"]])
   })
 
+  it("handles its own messages before its first client, before a later timer, and before an answer to that turn", () => {
+    const { effects, fire, first, tell } = started((self, peer) => ({
+      Tick: (log) => [...log, "own"],
+      Read: (log) => Actor.reply(0, [...log, "timer"]),
+      *Go(log) {
+        yield* ActorRef.tell(peer, new Go())
+        yield* ActorRef.tell(self.ref, new Tick())
+        self.timers.once("late", 5_000, new Get())
+        return log
+      }
+    }), { initial: (self) => Effect.as(ActorRef.tell(self.ref, new Tick()), []) })
+    expect(first.actor).toEqual(["own"])
+    const told = tell(first)
+    expect(effects.filter(([name]) => name === "send")).toEqual([])
+    expect(fire(told, "late").actor).toEqual(["own", "own", "timer"])
+  })
+
   it("handles a message to itself before a later one leaves", () => {
     const { effects, fire, first, tell } = started((self, other) => ({
       Go: (count) =>
@@ -110,6 +127,7 @@ describe("an actor in a model", () => {
     "Random": () => Effect.ignoreCause(Random.next),
     /* oxlint-disable no-restricted-properties, house/no-wall-clock -- the check must refuse these */
     "Date.now": () => Date.now(),
+    "Temporal.Now.instant": () => Temporal.Now.instant(),
     "new Date()": () => new Date(),
     "Math.random": () => Math.random(),
     /* oxlint-enable no-restricted-properties, house/no-wall-clock */

@@ -43,7 +43,34 @@ describe("a lease of 100 ms", () => {
       return Checker.checkSystem(model).properties[0]
     }
     expect(searched()).toMatchObject({ verdict: "violated", caveat: expect.stringContaining("ignores durations") })
-    expect(searched(0.1)).toMatchObject({ verdict: "unknown", untested: "needs runs" })
+    expect(searched(0.1)).toMatchObject({ verdict: "unknown" })
+  })
+
+  it("runs no handler of a timer that the bound forbids", () => {
+    const base = lease(120)
+    const protocol = {
+      ...base,
+      start: (self, disk, out) => (out.setTimer("short", 10), out.setTimer("long", 1_000), base.start(self, disk, out)),
+      onTimer: (state, timer, out) => {
+        if (timer === "long" && state.hasTicked !== true) throw new Error("too early")
+        return timer === "end" ? base.onTimer(state, timer, out) : { ...state, hasTicked: true }
+      }
+    }
+    const failureOf = (clockDrift?: number) =>
+      walked(register(protocol, { nodes: 2, faults: {}, clockDrift }), 200).failure
+    expect(failureOf()?.reason).toContain("too early")
+    expect(failureOf(0.1)).toBeUndefined()
+  })
+
+  it("that is wrong fails beside a heartbeat that changes nothing", async () => {
+    const base = lease(50, true)
+    const protocol = {
+      ...base,
+      onTimer: (state, timer, out) => (timer === "tick" && out.send("a", "beat"), base.onTimer(state, timer, out)),
+      onMessage: (state, from, message, out) => message === "beat" ? state : base.onMessage(state, from, message, out)
+    }
+    const runs = randomRuns(register(protocol, { nodes: 2, faults: {}, clockDrift: 0.01 }), { from: 1, seeds: 20 })
+    expect((await Effect.runPromise(runs)).failure).toMatchObject({ property: "linearizable" })
   })
 
   it("is refused with a drift that is no fraction", () => {

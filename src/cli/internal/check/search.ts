@@ -120,7 +120,7 @@ export const explore = (
       const hasUntested = searched.properties.some(({ untested }) => untested === "needs runs")
       const needsRuns = seed !== undefined && !isViolated(searched)
         && (searched.end === "interrupted" || searched.end === "memory" ||
-          ((searched.complete || searched.end === "decided") && hasUntested))
+          (searched.complete && hasUntested))
       const began = now()
       const searchedMillis = began - walkedMillis
       const factor = searched.finishedDepth < subject.stepsPerRequest() ? shallowFactor : 1

@@ -1,6 +1,6 @@
 /** The end of `synod simulate`: it writes the tapes, prints the report, and fails if a seed has failed. */
 import * as Effect from "effect/Effect"
-import type * as Option from "effect/Option"
+import * as Option from "effect/Option"
 import { printedCommand } from "../../../cluster/input/printedCommand.js"
 import type { Opened } from "../../../lab/catalogue/scenarios/Catalog.js"
 import type { FaultKind, Strategy } from "../../../lab/simulation/Faults.js"
@@ -103,10 +103,8 @@ export const conclude = (
     }
   })
 
-const replayOf = ({ bug, protocol }: Request, { coverage: { seed, walks } }: RandomRuns): string => {
-  const mutant = bug._tag === "Some" ? ["--mutant", bug.value] : []
-  return printedCommand("synod check", [protocol, ...mutant, "--walks", `${walks}`, "--seed", `${seed}`])
-}
+const replayOf = ({ bug, protocol }: Request, { coverage: { seed, walks } }: RandomRuns): string =>
+  printedCommand("synod check", [protocol], { mutant: Option.getOrUndefined(bug), walks: `${walks}`, seed: `${seed}` })
 
 /** Writes the tape of a failed run, and returns its violations, each with the command that repeats it. */
 const keep = ({ model, tapes }: Request, scenario: Opened, recording: Recording.Recording) => {

@@ -1,12 +1,14 @@
 /** Tells whether the counterexample of a ready workload ignores the durations of its timers, as the asynchronous model may. */
 import { encode } from "../../../core/Canonical.js"
+import { benign } from "../../../core/Choice.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
-import { describe } from "../../model/Event.js"
+import { describe, type Event } from "../../model/Event.js"
 import * as Enabled from "../../model/internal/Enabled.js"
 import * as Flight from "../../model/internal/Flight.js"
 import { Overtaking, type Pending, Timing } from "../../model/internal/Timing.js"
 import { type System, type SystemModel, withLastClients } from "../../model/SystemModel.js"
 import type { Step, Verdict } from "./search/Report.js"
+import { begun, SystemWalk } from "./walks/SystemWalk.js"
 
 /** Ends each report of a run that a bound on the clocks would rule out. */
 export const clockAdvice = "If the protocol relies on clocks, as a lease does, give the workload a `clockDrift`"
@@ -17,8 +19,13 @@ const overtakingIn = <P extends Vocabulary, H>(
 ): Overtaking<P> | undefined => {
   let before = first!.state
   let timing = Timing.start(model, before)
-  for (const { event, state } of steps) {
-    const taken = Enabled.all(model, { ...before, network: Flight.sorted(model, before.network) }).find((one) =>
+  for (const { event, state, taken: known } of steps) {
+    const system = { ...before, network: Flight.sorted(model, before.network) }
+    // a random run has not tried the other steps, whose handlers may throw
+    const candidates = known === undefined
+      ? Enabled.all(model, system)
+      : new SystemWalk(model, 0, begun(model, system), benign, () => {}).sourceOf(known as Event<P>) // of this model
+    const taken = candidates.find((one) =>
       describe(one.event) === event &&
       (one.step === undefined || encode(one.step.made.local.state) === encode(state.nodes[one.step.slot]!.state))
     )
@@ -30,20 +37,17 @@ const overtakingIn = <P extends Vocabulary, H>(
   return undefined
 }
 
-/** Adds a caveat to such a violation. If the workload has a `clockDrift`, it is none, and random runs must test the claim. */
+/** Adds a caveat to such a violation. */
 export const withDurations = <P extends Vocabulary, H>(
   model: SystemModel<P, H>,
   verdict: Verdict<System<P, H>>
 ): Verdict<System<P, H>> => {
   const { trace } = verdict
-  if (model.ending === undefined || verdict.verdict !== "violated" || trace === undefined) return verdict
+  const isAsynchronous = model.ending !== undefined && model.clockDrift === undefined
+  if (!isAsynchronous || verdict.verdict !== "violated" || trace === undefined) return verdict
   const isWalk = trace[0]!.state.clients.length > model.clients.length
   const found = overtakingIn(isWalk ? withLastClients(model) : model, trace)
   if (found === undefined) return verdict
-  if (model.clockDrift !== undefined) {
-    const reason = "the search ignores `clockDrift`, so only random runs and simulations can test it"
-    return { ...verdict, verdict: "unknown", trace: undefined, loop: undefined, reason, untested: "needs runs" }
-  }
   const nameOf = ({ slot, timer }: Pending<P>) => `the timer ${encode(timer)} of ${model.nodes[slot]}`
   const { early, overdue } = found
   const caveat =

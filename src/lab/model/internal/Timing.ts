@@ -44,22 +44,32 @@ export class Timing<P extends Vocabulary, H> {
     return new Timing(model, [], [[0]]).with(firstTimers(model), system)
   }
 
+  /** Whether this timer can be the next step. */
+  allows(system: System<P, H>, slot: number, timer: P["timer"]): boolean {
+    return !(this.until(system, { slot, timer }) instanceof Overtaking)
+  }
+
   /** Returns the timing after a step, or the reason why the step cannot be next. */
   after(
     before: System<P, H>,
     { event, step }: Pick<Enabled.Transition<P, H>, "event" | "step">,
     after: System<P, H>
   ): Timing<P, H> | Overtaking<P> {
-    const fired = event._tag === "Fire" ? this.timers.find((one) => isSame({ ...step!, ...event }, one)) : undefined
+    const next = this.until(before, event._tag === "Fire" ? { slot: step!.slot, timer: event.timer } : undefined)
     const set = step?.made.delays?.map((delay) => ({ ...delay, slot: step.slot })) ?? []
+    return next instanceof Overtaking ? next : next.with(set, after)
+  }
+
+  /** Returns the timing at the next step. A timer that only sets itself again fires meanwhile, without a step. */
+  private until(system: System<P, H>, firing: Pick<Pending<P>, "slot" | "timer"> | undefined) {
+    const fired = firing && this.timers.find((one) => isSame(firing, one))
     const idle: Array<Pending<P>> = []
     for (;;) {
       const next = this.advance(fired, idle)
-      if (next instanceof Timing) return next.with([...idle.map((one) => ({ ...one, min: 0 })), ...set], after)
-      // a timer that only sets itself again fires without a step
+      if (next instanceof Timing) return next.with(idle.map((one) => ({ ...one, min: 0 })), system)
       const { slot, timer } = next.overdue
-      const at = before.nodes[slot]!.timers.findIndex((other) => encode(other) === encode(timer))
-      if (Enabled.ofTimer(this.model, before, slot, at).length > 0) return next
+      const at = system.nodes[slot]!.timers.findIndex((other) => encode(other) === encode(timer))
+      if (Enabled.ofTimer(this.model, system, slot, at).length > 0) return next
       idle.push(next.overdue)
     }
   }

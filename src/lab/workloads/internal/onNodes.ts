@@ -8,7 +8,7 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Millis, Outbox, Protocol, Vocabulary } from "../../../core/Protocol.js"
+import type { Vocabulary } from "../../../core/Protocol.js"
 import * as ProtocolNode from "../../../node/ProtocolNode.js"
 import { plainData } from "../../benchmark/internal/plainData.js"
 import { attemptsOf } from "../../model/internal/ending.js"
@@ -17,6 +17,7 @@ import { explanationOf } from "../../model/Property.js"
 import { protocolOf, type System, type SystemModel, withLastClients } from "../../model/SystemModel.js"
 import * as Nodes from "../../testing/Nodes.js"
 import type { Ready, Seen } from "./ready.js"
+import { observingTimers } from "./timers.js"
 
 class Hosted extends Context.Service<Hosted, ProtocolNode.ProtocolNode<Vocabulary>>()("synod/internal/WorkloadNode") {}
 
@@ -163,31 +164,5 @@ class Claims {
       !claim.holds(system)
     )
     return broken && [`${broken.name}: violated`, explanationOf(broken, system) ?? []].flat().join("\n")
-  }
-}
-
-/** Returns the protocol, which also reports the longest delay of each timer that it sets. */
-const observingTimers = (protocol: Protocol<Vocabulary>, onDelay: (millis: Millis) => void): Protocol<Vocabulary> => {
-  const wrap = (out: Outbox<Vocabulary>): Outbox<Vocabulary> => ({
-    now: out.now,
-    send: (to, message) => out.send(to, message),
-    persist: (record) => out.persist(record),
-    cancelTimer: (timer) => out.cancelTimer(timer),
-    reply: (id, reply) => out.reply(id, reply),
-    emit: (event) => out.emit(event),
-    choose: (n, label) => out.choose(n, label),
-    setTimer: (timer, min, max = min) => {
-      onDelay(max)
-      out.setTimer(timer, min, max)
-    }
-  })
-  const { onDurable, onRequest, onTimer } = protocol
-  return {
-    ...protocol,
-    start: (self, durable, out) => protocol.start(self, durable, wrap(out)),
-    onMessage: (state, from, message, out) => protocol.onMessage(state, from, message, wrap(out)),
-    ...onTimer && { onTimer: (state, timer, out) => onTimer(state, timer, wrap(out)) },
-    ...onRequest && { onRequest: (state, id, request, out) => onRequest(state, id, request, wrap(out)) },
-    ...onDurable && { onDurable: (state, durable, out) => onDurable(state, durable, wrap(out)) }
   }
 }

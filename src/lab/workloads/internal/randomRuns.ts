@@ -19,18 +19,21 @@ export interface RandomRuns {
 
 export const randomRuns = <P extends Vocabulary, H>(
   model: SystemModel<P, H>,
-  { from, seeds }: { readonly from: number; readonly seeds: number }
+  { from, onSeed, seeds }: { readonly from: number; readonly seeds: number; readonly onSeed?: () => void }
 ): Effect.Effect<RandomRuns> =>
   Effect.gen(function*() {
     const exploration = startSystem(model)
     const start = exploration.run({ maxStates: 1 })
     const walking = Walks.start(exploration, from)
-    for (let done = 1; done <= seeds && !walking.run({ steps: done * stepsPerSeed }).isFailed; done++) yield* turn
+    for (let done = 1; done <= seeds && !walking.run({ steps: done * stepsPerSeed }).isFailed; done++) {
+      onSeed?.()
+      yield* turn
+    }
 
     const { failure, properties, walks: coverage } = walking.addTo(start)
     const violated = properties.find(({ verdict }) => verdict === "violated")
-    const steps = violated?.trace ?? failure?.trace
-    if (steps === undefined || !coverage.isFailed) return { coverage, failure: undefined }
+    if (!coverage.isFailed) return { coverage, failure: undefined }
+    const steps = violated?.trace ?? failure!.trace // a run fails in one of these ways
     const property = violated?.name ?? failure!.place
     const detail = violated === undefined
       ? `threw: ${failure!.reason}`

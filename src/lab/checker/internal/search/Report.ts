@@ -27,6 +27,12 @@ export type End = SearchEnd | "violated" | "walks"
 export interface Step<S> {
   readonly event: string | undefined
   readonly state: S
+  /**
+   * The event itself, in a random run.
+   *
+   * @internal
+   */
+  readonly taken?: unknown
 }
 
 /**

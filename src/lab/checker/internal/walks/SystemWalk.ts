@@ -8,7 +8,7 @@ import * as Enabled from "../../../model/internal/Enabled.js"
 import * as Flight from "../../../model/internal/Flight.js"
 import { asksProgress } from "../../../model/internal/progress.js"
 import type { Delay } from "../../../model/internal/Steps.js"
-import { firstTimers, Overtaking, Timing } from "../../../model/internal/Timing.js"
+import { firstTimers, Timing } from "../../../model/internal/Timing.js"
 import { blocks } from "../../../model/Partition.js"
 import type { Envelope, System, SystemModel } from "../../../model/SystemModel.js"
 import { isInside } from "../../../model/Transitions.js"
@@ -83,16 +83,15 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     return { system, events: [...events], fresh: [...fresh], overdue: [...overdue], delays: copies, timing }
   }
 
-  /** Takes one of these steps. Returns false if the list is empty, or if the boundary or the clocks forbid the step. */
+  /** Takes one of these steps. Returns false if the list is empty, or if the step would leave the boundary. */
   take(transitions: Transitions<P, H>): boolean {
     const transition = pick(this.choice, transitions)
     if (transition === undefined) return false
     const { fresh } = this
     const sent: Array<Envelope<P["message"]>> = []
     const after = transition.after((envelope) => sent.push(envelope))
-    const timing = this.timing?.after(this.system, transition, after)
-    if (timing instanceof Overtaking || !isInside(this.model, after)) {
-      if (!(timing instanceof Overtaking)) this.refused++
+    if (!isInside(this.model, after)) {
+      this.refused++
       return false
     }
     const { event, step } = transition
@@ -100,8 +99,8 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     for (const delay of step?.made.delays ?? []) this.delays[step!.slot]!.set(encode(delay.timer), delay)
     if (event._tag === "Duplicate") fresh.push(event.envelope)
     if (event._tag === "Tick") fresh.splice(0, fresh.length, ...after.network) // it has changed each envelope
+    this.timing = this.timing?.after(this.system, transition, after) as Timing<P, H> | undefined // `firings` has asked it
     this.system = after
-    this.timing = timing
     this.last = step
     this.sent = sent
     this.events.push(event)
@@ -161,6 +160,14 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
       && this.take(Enabled.faultsOf(this.model, this.system, at).filter(({ event }) => event._tag === fault))
   }
 
+  /** Returns the firings of the timer at this position, unless the clocks forbid it. Its handler then does not run. */
+  firings(slot: number, at: number): Transitions<P, H> {
+    const { model, system, timing } = this
+    const { timers } = system.nodes[slot]!
+    const isEarly = at < timers.length && timing?.allows(system, slot, timers[at]) === false
+    return isEarly ? [] : Enabled.ofTimer(model, system, slot, at)
+  }
+
   /** Lets a client make a request, at this node if it may ask there. */
   ask(client: number, at?: NodeId): boolean {
     const { model, system } = this
@@ -178,7 +185,8 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     this.take(same.length > 0 ? same : similar.slice(-1))
   }
 
-  private sourceOf(event: Event<P>): Transitions<P, H> {
+  /** Returns the steps that come from the same message, client, timer or node as this one. */
+  sourceOf(event: Event<P>): Transitions<P, H> {
     const { model, system } = this
     const slot = "node" in event ? model.nodes.indexOf(event.node) : -1
     switch (event._tag) {
@@ -202,7 +210,7 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
       case "Fire": {
         const { endOfBatch = [], timers } = system.nodes[slot]!
         const at = [...timers, ...endOfBatch].findIndex((timer) => encode(timer) === encode(event.timer))
-        return at < 0 ? [] : Enabled.ofTimer(model, system, slot, at)
+        return at < 0 ? [] : this.firings(slot, at)
       }
       case "Durable":
         return Enabled.ofDisk(model, system, slot)

@@ -159,7 +159,10 @@ export class Walker<S, E> {
   private findingOf({ end, events, start }: Run<S, E>): Finding<S> | undefined {
     const { describe, name, properties, search } = this.terrain
     const steps: Array<Step<S>> = [{ event: undefined, state: start.state }]
-    const walk = start.resume(Choice.benign, (event, state) => steps.push({ event: describe(event), state }))
+    const walk = start.resume(
+      Choice.benign,
+      (event, state) => steps.push({ event: describe(event), state, taken: event })
+    )
     for (const event of events) walk.repeat(event)
     if (end._tag === "Stuck") {
       const { properties } = search(steps.map(({ state }) => state))

@@ -191,7 +191,7 @@ class Calm<P extends Vocabulary, H> {
     if (next === undefined) return false
     this.now = next.due
     deadlines.delete(next.delay) // if it has no effect, it stays set
-    walk.take(Enabled.ofTimer(walk.model, walk.system, next.slot, next.at))
+    walk.take(walk.firings(next.slot, next.at))
     return true
   }
 }

@@ -113,7 +113,7 @@ class Wanderer<P extends Vocabulary, H> {
     }
     if (used.restarts < model.faults.restarts && nodes.some(({ up }) => !up)) this.offer(strategy.restart, this.restart)
     for (const [slot, { endOfBatch = [], timers, unfinished }] of nodes.entries()) {
-      const fire = (at: number) => () => walk.take(Enabled.ofTimer(model, system, slot, at))
+      const fire = (at: number) => () => walk.take(walk.firings(slot, at))
       for (const [at, timer] of timers.entries()) {
         const weight = this.timerWeights.getOrInsertComputed(kindOf(timer), () => pick(walk.choice, strategy.timers)!)
         this.offer(weight, fire(at))

@@ -2,7 +2,7 @@
  * Plain actors as a `Protocol`, with one actor on each node.
  *
  * Guarantee: each run of the protocol is one that the actors can have on real nodes. So a message of an actor to itself is
- * never lost, and is handled before any effect of what the actor has sent later.
+ * never lost, and is handled before any effect of its own turn or of a later one.
  *
  * Non-goals: supervision and children. A handler that crashes is a failure of the check.
  */
@@ -119,8 +119,17 @@ export const adapt = (nodes: ReadonlyArray<NodeId.NodeId>, options: ActorOptions
         return Turn.afterBatch(definition, Turn.resultOf(definition.initial(self), context))
       })
     const turn = sealed(`\`initial\` of ${name} at ${node}`, () => repeatable(run(), run()))
-    return carryOut({ node, actor: undefined, timers: new Map(), held: [] }, turn, out)
+    return drain(carryOut({ node, actor: undefined, timers: new Map(), held: [] }, turn, out), out)
   }
+
+  const receiveOwn = (state: ActorState, out: Outbox<Actors>): ActorState => {
+    const [next, ...held] = state.held
+    return next?._tag === "Tell" ? receive({ ...state, held }, next.message, out) : state
+  }
+
+  /** Handles the messages that the actor has sent to itself so far. No client or timer can overtake them. */
+  const drain = (state: ActorState, out: Outbox<Actors>): ActorState =>
+    state.held.filter((output) => isOwn(state, output)).reduce((before) => receiveOwn(before, out), state)
 
   const messageOf = (node: NodeId.NodeId, wire: Tagged): Tagged => {
     const { definition, name } = residentOf(node).behavior
@@ -136,11 +145,10 @@ export const adapt = (nodes: ReadonlyArray<NodeId.NodeId>, options: ActorOptions
     start: ({ id }, _, out) => start(id, out),
     onMessage: (state, _, wire, out) => receive(state, messageOf(state.node, wire), out),
     onRequest: (state, id, request, out) => receive(state, asked(messageOf(state.node, toWire(request)), id), out, id),
-    onTimer: (state, key, out) => {
-      if (typeof key !== "string") {
-        const [next, ...held] = state.held
-        return next?._tag === "Tell" ? receive({ ...state, held }, next.message, out) : state
-      }
+    onTimer: (before, key, out) => {
+      if (typeof key !== "string") return receiveOwn(before, out)
+      const state = drain(before, out)
+      if (state.timers.get(key) !== before.timers.get(key)) return state
       const timers = new Map(state.timers)
       const { message, millis, repeats } = timers.get(key)!
       if (repeats) out.setTimer(key, millis)
@@ -179,6 +187,8 @@ const repeatable = (first: Turn.Turn, second: Turn.Turn): Turn.Turn =>
     ? first
     : refuse("a value that changes outside of its state", "Keep all that changes in the state")
 
+const isOwn = ({ node }: ActorState, output: Turn.Output): boolean => output._tag === "Tell" && output.to === node
+
 const carryOut = (state: ActorState, turn: Turn.Turn, out: Outbox<Actors>): ActorState => {
   const timers = new Map(state.timers)
   for (const [key, timer] of turn.timers) {
@@ -188,8 +198,10 @@ const carryOut = (state: ActorState, turn: Turn.Turn, out: Outbox<Actors>): Acto
     } else if (timers.delete(key)) out.cancelTimer(key)
   }
 
-  const outputs = [...state.held, ...turn.outputs]
-  const own = outputs.findIndex((output) => output._tag === "Tell" && output.to === state.node)
+  // no other node can answer within a turn
+  const ofTurn = turn.outputs.toSorted((a, b) => Number(isOwn(state, b)) - Number(isOwn(state, a)))
+  const outputs = [...state.held, ...ofTurn]
+  const own = outputs.findIndex((output) => isOwn(state, output))
   const held = own < 0 ? [] : outputs.splice(own)
   for (const output of outputs) {
     if (output._tag === "Tell") out.send(output.to, toWire(output.message))

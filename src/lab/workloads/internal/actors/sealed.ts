@@ -13,6 +13,7 @@ import { ActorSystem } from "../../../../actor/internal/types.js"
 import * as Clocks from "../../../../time/Clocks.js"
 import { isReadOfEffect } from "../../../applications/internal/tasks/effectReads.js"
 import * as Globals from "../../../testing/internal/Globals.js"
+import { readers, temporal } from "../../../testing/internal/temporal.js"
 
 export const remedies = {
   time: "Use self.timers",
@@ -77,6 +78,7 @@ const members = (prefix: string, target: object, keys: string, remedy: string) =
 
 const globals = [
   ...members("Date.", Date, "now", remedies.time),
+  ...temporal ? members("Temporal.Now.", temporal.Now, Object.keys(readers).join(" "), remedies.time) : [],
   ...members("performance.", performance, "now", remedies.time),
   ...members("", globalThis, "Date setTimeout setInterval setImmediate", remedies.time),
   ...members("Math.", Math, "random", remedies.chance),
