@@ -107,7 +107,11 @@ export const start = <S>(exploration: Exploration<S>, seed: number): Walking<S> 
     addTo: (report) => {
       const found = finding !== undefined && "verdict" in finding ? review(finding.verdict) : undefined
       const properties = report.properties.map((own) =>
-        own.name === found?.name && own.kind === found.kind && own.verdict !== "violated" ? found : own
+        own.name === found?.name && own.kind === found.kind && own.verdict !== "violated"
+          ? found
+          : own.untested === "needs runs" && done > 0
+          ? { ...own, reason: "no random run has violated it, and only runs can test it" }
+          : own
       )
       const failure = report.failure ?? (finding !== undefined && "failure" in finding ? finding.failure : undefined)
       return { ...report, properties, failure, walks: coverage() }

@@ -279,8 +279,10 @@ export const ofDisk = <P extends Vocabulary, H>(
 /** Whether a node has only set its timer again and sent nothing. That is not a step. */
 const isIdle = <P extends Vocabulary>(before: Local<P>, { leaves, local, replies }: Outcome<P>): boolean =>
   leaves.length + replies.length === 0 && local.unfinished?.length === before.unfinished?.length
-  && encode({ ...local, state: 0 }) === encode({ ...before, state: 0 })
-  && (local.state === before.state || encode(local.state) === encode(before.state))
+  && parts.every((part) => local[part] === before[part] || encode(local[part]) === encode(before[part]))
+
+/** The parts of a running node, with the large ones last. */
+const parts = ["timers", "endOfBatch", "deadlines", "requests", "unfinished", "written", "durable", "state"] as const
 
 export const crashesOf = <P extends Vocabulary, H>(
   model: SystemModel<P, H>,

@@ -44,20 +44,17 @@ export class Timing<P extends Vocabulary, H> {
     return new Timing(model, [], [[0]]).with(firstTimers(model), system)
   }
 
-  /** Whether this timer can be the next step. */
-  allows(system: System<P, H>, slot: number, timer: P["timer"]): boolean {
-    return !(this.until(system, { slot, timer }) instanceof Overtaking)
+  /** Returns the reason why this timer cannot be the next step, if there is one. */
+  obstacleTo(system: System<P, H>, firing: Pick<Pending<P>, "slot" | "timer">): Overtaking<P> | undefined {
+    const next = this.until(system, firing)
+    return next instanceof Overtaking ? next : undefined
   }
 
-  /** Returns the timing after a step, or the reason why the step cannot be next. */
-  after(
-    before: System<P, H>,
-    { event, step }: Pick<Enabled.Transition<P, H>, "event" | "step">,
-    after: System<P, H>
-  ): Timing<P, H> | Overtaking<P> {
+  /** Returns the timing after a step without an obstacle. */
+  after(before: System<P, H>, { event, step }: Enabled.Transition<P, H>, after: System<P, H>): Timing<P, H> {
     const next = this.until(before, event._tag === "Fire" ? { slot: step!.slot, timer: event.timer } : undefined)
-    const set = step?.made.delays?.map((delay) => ({ ...delay, slot: step.slot })) ?? []
-    return next instanceof Overtaking ? next : next.with(set, after)
+    if (next instanceof Overtaking) throw new RangeError("a timer has overtaken another one")
+    return next.with(step?.made.delays?.map((delay) => ({ ...delay, slot: step.slot })) ?? [], after)
   }
 
   /** Returns the timing at the next step. A timer that only sets itself again fires meanwhile, without a step. */

@@ -101,7 +101,7 @@ export const onNodes = <P extends Vocabulary>(workload: Ready<P>): Effect.Effect
     })
     const ends = Array.from({ length: faults.crashes - kills }, () => killForGood)
     yield* Effect.all([nemesis, ...regular, ...ends], { concurrency: "unbounded", discard: true })
-    yield* cluster.setLinks(nodes, nodes, {})
+    yield* cluster.heal
 
     const now = () => [claims.history, [...running]] as const
     for (const { clients, patience } of attemptsOf(model.ending!, workload.clients.length, now)) {

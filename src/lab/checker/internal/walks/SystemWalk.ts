@@ -99,7 +99,7 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     for (const delay of step?.made.delays ?? []) this.delays[step!.slot]!.set(encode(delay.timer), delay)
     if (event._tag === "Duplicate") fresh.push(event.envelope)
     if (event._tag === "Tick") fresh.splice(0, fresh.length, ...after.network) // it has changed each envelope
-    this.timing = this.timing?.after(this.system, transition, after) as Timing<P, H> | undefined // `firings` has asked it
+    this.timing = this.timing?.after(this.system, transition, after)
     this.system = after
     this.last = step
     this.sent = sent
@@ -164,7 +164,7 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
   firings(slot: number, at: number): Transitions<P, H> {
     const { model, system, timing } = this
     const { timers } = system.nodes[slot]!
-    const isEarly = at < timers.length && timing?.allows(system, slot, timers[at]) === false
+    const isEarly = at < timers.length && timing?.obstacleTo(system, { slot, timer: timers[at] }) !== undefined
     return isEarly ? [] : Enabled.ofTimer(model, system, slot, at)
   }
 
@@ -185,8 +185,7 @@ export class SystemWalk<P extends Vocabulary, H> implements Progress<P, H> {
     this.take(same.length > 0 ? same : similar.slice(-1))
   }
 
-  /** Returns the steps that come from the same message, client, timer or node as this one. */
-  sourceOf(event: Event<P>): Transitions<P, H> {
+  private sourceOf(event: Event<P>): Transitions<P, H> {
     const { model, system } = this
     const slot = "node" in event ? model.nodes.indexOf(event.node) : -1
     switch (event._tag) {

@@ -78,6 +78,16 @@ const partial = (one: One) => ({
   ...one({}, { timers: [0.001] }, { timers: [0.001] })
 })
 
+/** A long run in which all clients keep asking and timers keep firing, so that leaders and attempts replace each other. */
+const churn = (one: One) => ({
+  ...uniform(one),
+  timers: [one(0.1, 0.1, 0.3)],
+  crash: one(0.02, 0.05),
+  clients: Infinity,
+  requests: Infinity,
+  stretch: 4
+})
+
 export type Strategy = ReturnType<typeof drawStrategy>
 
 export const drawStrategy = (choice: Choice) => {
@@ -89,6 +99,8 @@ export const drawStrategy = (choice: Choice) => {
     clients: one(1, 1, 2, 2, 3, Infinity),
     /** The number of requests after which the faults end. */
     requests: one(2, 3, 4, 6, Infinity, Infinity),
+    /** A new run of a workload is this many times as long as others. */
+    stretch: 1,
     /** The probability that a request goes to the node of the last one. */
     sameNode: one(0, 0, 0.8),
     /** The weight of a partition or a tick of the model. */
@@ -103,7 +115,8 @@ export const drawStrategy = (choice: Choice) => {
     /** The probabilities of a crash right after an answer to a client, or to a node. Such a run has no other crashes. */
     crashAfter: one(undefined, undefined, { reply: one(0.3, 1), message: 0 }, { reply: 0, message: one(0.1, 0.3) }),
     /** Whether the run begins with a crash. It mostly goes on from a rare situation, which a node may then forget. */
-    crashesFirst: one(false, false, true)
+    crashesFirst: one(false, false, true),
+    ...choice.below(6, "walk") === 0 && churn(one)
   }
 }
 

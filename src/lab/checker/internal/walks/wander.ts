@@ -42,7 +42,7 @@ class Wanderer<P extends Vocabulary, H> {
 
   run(length: number): void {
     const { steps, strategy, walk, walk: { choice, events, fresh, model }, weights } = this
-    let end = events.length + length
+    let end = events.length + (events.length === 0 && model.ending !== undefined ? strategy.stretch : 1) * length
     if (strategy.crashesFirst && events.length > 0 && this.crash()) {
       end += length // what was forgotten shows only in later requests
       if (this.happens(0.5)) this.restart()
@@ -50,11 +50,11 @@ class Wanderer<P extends Vocabulary, H> {
     for (let failures = 0; events.length < end && failures < patience; failures++) {
       const open = walk.system.clients.reduce((count, { open }) => count + Number(open !== undefined), 0)
       // the last requests of a workload show what these have left
-      if (model.ending !== undefined && this.requests >= strategy.requests && open === 0) break
+      if (model.ending !== undefined && open === 0 && this.nextClient() < 0) break
       steps.length = weights.length = 0
       this.offerRequest(open)
       if (model.time.kind === "synchronous") this.offer(1, () => walk.take(Enabled.all(model, walk.system)))
-      else this.offerOthers()
+      else this.offerOthers(failures)
       if (steps[weighted(choice, weights)]?.() !== true) continue
       failures = 0
       this.disturbBroadcast()
@@ -100,7 +100,8 @@ class Wanderer<P extends Vocabulary, H> {
     this.offer(request * (idle <= 0 ? rarely : isUniform ? idle : 1), this.ask)
   }
 
-  private offerOthers(): void {
+  /** After attempts that have failed, timers weigh more. Otherwise a run that needs one would end. */
+  private offerOthers(failures: number): void {
     const { strategy, walk, walk: { fresh, model, system, system: { isStable, nodes, used } } } = this
     const ofMessages = fresh.map(this.weightOf)
     const total = ofMessages.reduce((sum, weight) => sum + weight, 0)
@@ -116,7 +117,7 @@ class Wanderer<P extends Vocabulary, H> {
       const fire = (at: number) => () => walk.take(walk.firings(slot, at))
       for (const [at, timer] of timers.entries()) {
         const weight = this.timerWeights.getOrInsertComputed(kindOf(timer), () => pick(walk.choice, strategy.timers)!)
-        this.offer(weight, fire(at))
+        this.offer(weight * Math.max(1, failures - 4), fire(at))
       }
       for (const at of endOfBatch.keys()) this.offer(1, fire(timers.length + at))
       if (unfinished === undefined) continue
@@ -124,12 +125,16 @@ class Wanderer<P extends Vocabulary, H> {
     }
   }
 
-  /** The clients of a workload are alike, so the first idle one asks. Runs then meet the same situations. */
+  /** Returns the first client of a workload that may ask, or -1. They are alike, and runs then meet the same situations. */
+  private nextClient(): number {
+    const { model, regular, system } = this.walk
+    if (this.requests >= this.strategy.requests) return -1
+    return system.clients.findIndex((_, at) => at < regular && Enabled.asksOf(model, system, at).length > 0)
+  }
+
   private readonly ask = (): boolean => {
-    const { walk, walk: { choice, events, model, regular, system } } = this
-    const client = model.ending === undefined
-      ? choice.below(regular, "walk")
-      : system.clients.findIndex((_, at) => at < regular && Enabled.asksOf(model, system, at).length > 0)
+    const { walk, walk: { choice, events, model, regular } } = this
+    const client = model.ending === undefined ? choice.below(regular, "walk") : this.nextClient()
     const last = this.happens(this.strategy.sameNode) ? events.findLast((event) => event._tag === "Request") : undefined
     const hasAsked = client >= 0 && walk.ask(client, last?.node)
     if (hasAsked) this.requests++
