@@ -163,6 +163,7 @@ const shared = {
   "actor/internal/untestedEffect": [""],
   "actor/internal/(?!untestedEffect)": [
     "lab/(testing|applications)/",
+    "lab/workloads/internal/actors/",
     "lab/story/values",
     "services/(effect-cluster|detector|lock)/internal/",
     "services/(internal/heldLocks|consensus/internal/replica/interface)",
@@ -218,6 +219,8 @@ const shared = {
   "services/(commit/internal/storeCodec|lock/internal/machine)": ["cluster/internal/backup/"],
   "services/consensus/internal/shared-log/(import|postgres/(statements|tables))": ["cluster/internal/backup/"],
   "lab/workloads/internal/onNodes": ["lab/testing/Vitest"],
+  "lab/workloads/internal/(randomRuns|timers)": ["lab/testing/Vitest", "cli/(Simulate|internal/simulate/)"],
+  "lab/(checker/internal/durations|simulation/internal/Limits)": ["cli/internal/simulate/"],
   "cluster/internal/simulated": [
     "durable/actors/(ActorNode|internal/actor-node/store)",
     "lab/(testing|benchmark)/"
@@ -241,7 +244,7 @@ const shared = {
     "lab/testing/internal/durable/",
     "lab/testing/internal/Globals"
   ],
-  "lab/testing/internal/": ["lab/applications/", "lab/benchmark/"],
+  "lab/testing/internal/": ["lab/applications/", "lab/benchmark/", "lab/workloads/internal/actors/"],
   "lab/benchmark/internal/plainData": ["lab/workloads/internal/onNodes"],
   "lab/benchmark/internal/(?!plainData)": ["cli/"],
   "server/client/internal/(failures|httpErrors|requests)": ["cli/internal/admin/"],

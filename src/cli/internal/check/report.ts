@@ -5,6 +5,7 @@ import * as Format from "../../../lab/explorer/Format.js"
 import { toText } from "../../../lab/explorer/Text.js"
 import type { Trace } from "../../../lab/explorer/Trace.js"
 import { printLine } from "../../Output.js"
+import { walksLine } from "../output/walks.js"
 import type { Unreached } from "./branches.js"
 import { neverLine, sentence, type Subject } from "./subject.js"
 
@@ -57,14 +58,6 @@ export const traceText = (file: string, subject: Subject, summary: object, repor
 
 const walksOf = (report: Report<unknown> | Walks.WalkReport<unknown>): Walks.Coverage | undefined =>
   "walks" in report ? report.walks : undefined
-
-export const walksLine = ({ isFailed, seed, steps, undecided, walks }: Walks.Coverage): string =>
-  `${walks} random ${walks === 1 ? "run" : "runs"} with ${steps} steps (seed ${seed})` +
-  (isFailed
-    ? `. The last one has failed; --walks ${walks} --seed ${seed} repeats it`
-    : undecided > 0
-    ? `. ${undecided} ended without the claimed progress, which may yet come; \`synod simulate\` judges such runs`
-    : ". None has failed")
 
 /** Returns the counts and verdicts of a report as JSON. */
 export const countsOf = (report: Report<unknown>, unreached: ReadonlyArray<Unreached>) => {

@@ -4,7 +4,6 @@
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Hash from "effect/Hash"
 import * as Logger from "effect/Logger"
 import * as Metric from "effect/Metric"
@@ -12,6 +11,7 @@ import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
 import * as Clocks from "../../../../time/Clocks.js"
 import * as Globals from "../../../testing/internal/Globals.js"
+import { isForLogSpan } from "../../../testing/internal/logSpans.js"
 import { callers, isOwnFile } from "./Findings.js"
 
 /** The files and the names of the functions that do so. */
@@ -56,13 +56,6 @@ const runSamples = (): void => {
     restore()
   }
   purposes.delete(undefined)
-}
-
-/** `withLogSpan` reads the clock as users do, so only the code that gets the result can tell. */
-const isForLogSpan = (): boolean => {
-  const stack: ReadonlyArray<{ readonly payload?: unknown }> = Reflect.get(Fiber.getCurrent() ?? {}, "_stack") ?? []
-  const next = stack.at(-1)?.payload
-  return typeof next === "function" && String(next).includes("internal.updateService(effect, CurrentLogSpans")
 }
 
 /** Whether Effect reads the clock for itself. A read that this does not recognise counts as the user's. */

@@ -39,10 +39,10 @@ export const shrink = <E, Run extends { readonly script: ReadonlyArray<E> }>(
     }
   }
   /** The first clients of a workload also write the smallest values. */
-  const lowerClients = (): void => {
-    for (let at = 0; clients !== undefined && at < best.script.length; at++) {
-      for (let client = 0; at < best.script.length && client < (clients.of(best.script[at]!) ?? 0); client++) {
-        tryScript(best.script.with(at, clients.give(best.script[at]!, client)))
+  const lowerClients = ({ give, of }: Clients<E>): void => {
+    for (let at = 0; at < best.script.length; at++) {
+      for (let client = 0; at < best.script.length && client < (of(best.script[at]!) ?? 0); client++) {
+        tryScript(best.script.with(at, give(best.script[at]!, client)))
       }
     }
   }
@@ -58,7 +58,7 @@ export const shrink = <E, Run extends { readonly script: ReadonlyArray<E> }>(
   for (let before; best !== before;) {
     before = best
     removeBlocks()
-    lowerClients()
+    if (clients !== undefined) lowerClients(clients)
     if (best === before) removePairs()
   }
   return best

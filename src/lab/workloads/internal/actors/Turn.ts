@@ -12,7 +12,7 @@ import type { Definition, Self, Tagged } from "../../../../actor/internal/types.
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Millis, RequestId } from "../../../../core/Protocol.js"
 import { clampedMillis } from "../../../../fibers/clamping.js"
-import { exitOf, refuse, remedies } from "./sealed.js"
+import { exitOf, refuse, remedies } from "../../../testing/internal/sealed.js"
 import { copyOf, type NodeRef, requestIdOf } from "./values.js"
 
 /**

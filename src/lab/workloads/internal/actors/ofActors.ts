@@ -14,7 +14,7 @@ import { encode } from "../../../../core/Canonical.js"
 import type * as NodeId from "../../../../core/NodeId.js"
 import type { Outbox, Protocol, RequestId, Types } from "../../../../core/Protocol.js"
 import * as NetworkModel from "../../../model/NetworkModel.js"
-import { contextOf, refuse, sealed } from "./sealed.js"
+import { contextOf, refuse, sealed } from "../../../testing/internal/sealed.js"
 import * as Turn from "./Turn.js"
 import { asked, fromWire, isMessage, NodeRef, type Refs, toWire } from "./values.js"
 

@@ -13,7 +13,7 @@ import {
 import { encodeAs } from "../../../../core/Canonical.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { RequestId } from "../../../../core/Protocol.js"
-import { refuse, remedies } from "./sealed.js"
+import { refuse, remedies } from "../../../testing/internal/sealed.js"
 
 /** The ref to the actor of a node. It has the members of a cell that the functions of `ActorRef` use. */
 export class NodeRef {

@@ -1,4 +1,4 @@
-/** Runs the code of an actor synchronously, and refuses whatever a check cannot control. */
+/** Runs the code of a plain actor synchronously, and refuses whatever a check cannot control. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -9,11 +9,11 @@ import * as Random from "effect/Random"
 import * as References from "effect/References"
 import * as Scheduler from "effect/Scheduler"
 import * as Scope from "effect/Scope"
-import { ActorSystem } from "../../../../actor/internal/types.js"
-import * as Clocks from "../../../../time/Clocks.js"
-import { isReadOfEffect } from "../../../applications/internal/tasks/effectReads.js"
-import * as Globals from "../../../testing/internal/Globals.js"
-import { readers, temporal } from "../../../testing/internal/temporal.js"
+import { ActorSystem } from "../../../actor/internal/types.js"
+import * as Clocks from "../../../time/Clocks.js"
+import * as Globals from "./Globals.js"
+import { isForLogSpan } from "./logSpans.js"
+import { readers, temporal } from "./temporal.js"
 
 export const remedies = {
   time: "Use self.timers",
@@ -44,7 +44,7 @@ export const contextOf = (services: Context.Context<never>): Context.Context<nev
   const own = Context.empty().pipe(
     Context.add(Clock.Clock, {
       ...Clocks.make(readClock, readClock, () => refuse("Effect.sleep or a timeout", remedies.time)),
-      currentTimeMillis: Effect.sync(() => isReadOfEffect(true) ? 0 : readClock())
+      currentTimeMillis: Effect.sync(() => isForLogSpan() ? 0 : readClock())
     }),
     Context.add(Random.Random, { nextIntUnsafe: draw, nextDoubleUnsafe: draw }),
     Context.add(ActorSystem, refusing((key) => refuse(`ActorSystem.${key}`, remedies.actor))),
