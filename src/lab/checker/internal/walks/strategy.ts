@@ -90,7 +90,16 @@ const churn = (one: One) => ({
 
 export type Strategy = ReturnType<typeof drawStrategy>
 
-export const drawStrategy = (choice: Choice) => {
+/** The scripts of other models have few requests, so their bugs need nodes that fall behind for long. */
+const lagging = (one: One) => ({
+  ...brisk(one),
+  ...partitioned(one),
+  held: 0,
+  clients: Infinity,
+  crashAfter: undefined
+})
+
+export const drawStrategy = (choice: Choice, isWorkload: boolean) => {
   const one: One = (...values) => pick(choice, values)!
   return {
     ...one(uniform, brisk)(one),
@@ -99,7 +108,7 @@ export const drawStrategy = (choice: Choice) => {
     clients: one(1, 1, 2, 2, 3, Infinity),
     /** The number of requests after which the faults end. */
     requests: one(2, 3, 4, 6, Infinity, Infinity),
-    /** A new run of a workload is this many times as long as others. */
+    /** A new run is this many times as long as others. */
     stretch: 1,
     /** The probability that a request goes to the node of the last one. */
     sameNode: one(0, 0, 0.8),
@@ -116,7 +125,7 @@ export const drawStrategy = (choice: Choice) => {
     crashAfter: one(undefined, undefined, { reply: one(0.3, 1), message: 0 }, { reply: 0, message: one(0.1, 0.3) }),
     /** Whether the run begins with a crash. It mostly goes on from a rare situation, which a node may then forget. */
     crashesFirst: one(false, false, true),
-    ...choice.below(6, "walk") === 0 && churn(one)
+    ...isWorkload ? choice.below(6, "walk") === 0 && churn(one) : choice.below(3, "walk") > 0 && lagging(one)
   }
 }
 

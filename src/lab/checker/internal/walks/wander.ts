@@ -34,7 +34,7 @@ class Wanderer<P extends Vocabulary, H> {
 
   constructor(private readonly walk: SystemWalk<P, H>) {
     const { choice, model } = walk
-    this.strategy = drawStrategy(choice)
+    this.strategy = drawStrategy(choice, model.ending !== undefined)
     this.slots = [...model.nodes.keys()]
     this.slowDisk = this.strategy.hasSlowDisk ? pick(choice, this.slots) : undefined
     if (this.strategy.holds > 0) this.isHeld = drawHolds(choice, this.slots.length)
@@ -42,7 +42,7 @@ class Wanderer<P extends Vocabulary, H> {
 
   run(length: number): void {
     const { steps, strategy, walk, walk: { choice, events, fresh, model }, weights } = this
-    let end = events.length + (events.length === 0 && model.ending !== undefined ? strategy.stretch : 1) * length
+    let end = events.length + (events.length === 0 ? strategy.stretch : 1) * length
     if (strategy.crashesFirst && events.length > 0 && this.crash()) {
       end += length // what was forgotten shows only in later requests
       if (this.happens(0.5)) this.restart()
