@@ -119,8 +119,7 @@ export const explore = (
       // only random runs test the last requests of a workload, and a search that is out of memory leaves its time to them
       const hasUntested = searched.properties.some(({ untested }) => untested === "needs runs")
       const needsRuns = seed !== undefined && !isViolated(searched)
-        && (searched.end === "interrupted" || searched.end === "memory" ||
-          (searched.complete && hasUntested))
+        && (searched.end === "interrupted" || searched.end === "memory" || (searched.complete && hasUntested))
       const began = now()
       const searchedMillis = began - walkedMillis
       const factor = searched.finishedDepth < subject.stepsPerRequest() ? shallowFactor : 1

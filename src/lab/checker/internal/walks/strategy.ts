@@ -88,9 +88,7 @@ const churn = (one: One) => ({
   stretch: 4
 })
 
-export type Strategy = ReturnType<typeof drawStrategy>
-
-/** The scripts of other models have few requests, so their bugs need nodes that fall behind for long. */
+/** A run in which nodes fall behind for long. Most runs of a model with scripts are such, because it has few requests. */
 const lagging = (one: One) => ({
   ...brisk(one),
   ...partitioned(one),
@@ -99,6 +97,8 @@ const lagging = (one: One) => ({
   crashAfter: undefined
 })
 
+export type Strategy = ReturnType<typeof drawStrategy>
+
 export const drawStrategy = (choice: Choice, isWorkload: boolean) => {
   const one: One = (...values) => pick(choice, values)!
   return {
@@ -106,7 +106,7 @@ export const drawStrategy = (choice: Choice, isWorkload: boolean) => {
     ...one(lossy, partitioned, partitioned, partial, partial, partial)(one),
     /** The number of requests that are open at once. Further ones are rare. */
     clients: one(1, 1, 2, 2, 3, Infinity),
-    /** The number of requests after which the faults end. */
+    /** The number of requests after which the faults of a workload end. */
     requests: one(2, 3, 4, 6, Infinity, Infinity),
     /** A new run is this many times as long as others. */
     stretch: 1,
