@@ -57,7 +57,7 @@ describe("a lease of 100 ms", () => {
       }
     }
     const failureOf = (clockDrift?: number) =>
-      walked(register(protocol, { nodes: 2, faults: {}, clockDrift }), 200).failure
+      walked(register(protocol, { nodes: 1, faults: {}, clockDrift }), 200).failure
     expect(failureOf()?.reason).toContain("too early")
     expect(failureOf(0.1)).toBeUndefined()
   })
