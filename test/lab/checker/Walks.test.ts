@@ -51,7 +51,7 @@ it.each(Object.entries({ outbox, paxos, poll }))(
   "finds the bug of %s in a run that the model allows, and none without it",
   (_, make) => {
     const model = make("buggy")
-    const { loop, trace, verdict } = walked(model).properties[0]
+    const { loop, trace, verdict } = walked(model, 1_000).properties[0]
     expect(verdict).toBe("violated")
     expect(SystemTrace.make(model, { steps: trace, loop }).steps).toHaveLength(trace.length)
     expect(walked(make("correct"), 100).walks.isFailed).toBe(false)
